@@ -129,8 +129,9 @@ docs: venv ## regenerate the reference pages, the dashboard, and deploy/chart/RE
 screenshot: venv ## take the pictures in docs/ (needs chromium and chromium-driver)
 	@$(BIN)/python -m testbed.demo.screenshot
 
-install-yaml: venv ## regenerate install.yaml, the manifests of `install`, and the test renders from deploy/chart
+install-yaml: venv ## regenerate install.yaml, the manifests of `install`, the page of permissions, and the test renders from deploy/chart
 	@$(BIN)/python -m testbed.installation.chart
+	@$(BIN)/python -m testbed.installation.permissions_page
 
 compatibility: venv ## check that everything the recorded releases offer still works (part of test and test-cluster)
 	@$(TESTS) tests/compatibility $(PYTEST)

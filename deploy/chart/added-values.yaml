@@ -3,29 +3,53 @@
 since-699f5069:
   switches:
   - admission.rolloutGuard
+  - controller.injectionCheck
+  - rings.watchConfigMaps
   values:
-    admission:
-      rolloutGuard: true
-since-7f94014b:
-  switches:
-  - admission.rolloutGuard
-  - rings.startRollouts
-  values:
+    watchNamespaces: &id001 []
     admission:
       rolloutGuard: true
     controller:
-      objectLabels: &id001 {}
-      objectAnnotations: &id002 {}
-      allowedMetadataKeys: &id003 []
+      injectionCheck: true
     rings:
+      watchConfigMaps: true
+since-7900565e:
+  switches:
+  - controller.injectionCheck
+  - rings.watchConfigMaps
+  values:
+    watchNamespaces: *id001
+    controller:
+      injectionCheck: true
+    rings:
+      watchConfigMaps: true
+since-7f94014b:
+  switches:
+  - admission.rolloutGuard
+  - controller.injectionCheck
+  - rings.watchConfigMaps
+  - rings.startRollouts
+  values:
+    watchNamespaces: *id001
+    admission:
+      rolloutGuard: true
+    controller:
+      injectionCheck: true
+      objectLabels: &id002 {}
+      objectAnnotations: &id003 {}
+      allowedMetadataKeys: &id004 []
+    rings:
+      watchConfigMaps: true
       startRollouts: false
 since-d3daaa0:
   switches:
   - admission.rolloutGuard
   - serve.serviceAccount.create
   - serve.podDisruptionBudget.enabled
+  - controller.injectionCheck
   - controller.serviceAccount.create
   - controller.podDisruptionBudget.enabled
+  - rings.watchConfigMaps
   - rings.startRollouts
   - images.build
   - enabled
@@ -33,6 +57,7 @@ since-d3daaa0:
     global:
       imageRegistry: ''
       imagePullSecrets: []
+    watchNamespaces: *id001
     admission:
       rolloutGuard: true
     serve:
@@ -47,9 +72,10 @@ since-d3daaa0:
         minAvailable: ''
         maxUnavailable: ''
     controller:
-      objectLabels: *id001
-      objectAnnotations: *id002
-      allowedMetadataKeys: *id003
+      injectionCheck: true
+      objectLabels: *id002
+      objectAnnotations: *id003
+      allowedMetadataKeys: *id004
       deploymentAnnotations: {}
       serviceAccount:
         create: true
@@ -62,6 +88,7 @@ since-d3daaa0:
     rings:
       adoptKeys:
       - default
+      watchConfigMaps: true
       startRollouts: false
     images:
       build: false
@@ -88,13 +115,18 @@ since-d3daaa0:
 since-d957f710:
   switches:
   - admission.rolloutGuard
+  - controller.injectionCheck
+  - rings.watchConfigMaps
   - rings.startRollouts
   values:
+    watchNamespaces: *id001
     admission:
       rolloutGuard: true
     controller:
-      objectLabels: *id001
-      objectAnnotations: *id002
-      allowedMetadataKeys: *id003
+      injectionCheck: true
+      objectLabels: *id002
+      objectAnnotations: *id003
+      allowedMetadataKeys: *id004
     rings:
+      watchConfigMaps: true
       startRollouts: false

@@ -27,6 +27,10 @@ namespace:
   # --create-namespace.
   create: false
 
+# Limit the installation to these namespaces, which must exist. It then gets Roles in them instead of access to the whole
+# cluster, and the API server calls it for no other namespace. Empty: all namespaces. See docs/install.md.
+watchNamespaces: []
+
 # How the API server calls the webhook. See docs/runbook.md.
 admission:
   # What happens to annotated pods while the webhook is down. Fail: they are created later. Ignore: they are
@@ -127,6 +131,9 @@ controller:
   extraArgs: []
   # Environment variables, such as HTTPS_PROXY. With a proxy, NO_PROXY must contain the address of the API server.
   env: {}
+  # Report annotated pods that were not injected, and pods whose image has no shell. Needs permission to list namespaces and
+  # Events.
+  injectionCheck: true
   # Additional labels of the Services, Secrets, Events and Lease that the controller creates. Do not use a label by which
   # Argo CD or another tool prunes objects. See docs/governed-clusters.md.
   objectLabels: {}
@@ -190,12 +197,15 @@ rings:
   # Rings that pods of other namespaces can join. {ring: shared.infra, namespaces: [shop]} admits only these namespaces.
   # A plain shared.infra admits every namespace.
   shared: []
-  # managed: the controller contacts Supervisors and heals split rings. none: it never contacts them, and split rings stay
-  # split.
+  # managed: the controller contacts Supervisors, to heal split rings, choose and label leaders, and deliver binds to
+  # Services. none: it never contacts them, which turns these three features off.
   gossip: managed
   # Names of rings whose keys the controller may read, in all namespaces. It needs this only to repair rings whose managed key
   # is not derived from the master key. See docs/upgrade-uninstall.md.
   adoptKeys: [default]
+  # Check changed ConfigMaps, and deliver them to running Supervisors within seconds instead of about a minute. This lets the
+  # controller read every ConfigMap.
+  watchConfigMaps: true
   # Deliver changed Secrets to running Supervisors within seconds instead of about a minute. This lets the controller read
   # EVERY Secret of the cluster.
   watchSecrets: false
@@ -265,6 +275,7 @@ policy:
   # the ConfigMap habitat-webhook-policy.
   document: {rules: []}
   # Name of your own ConfigMap in the webhook's namespace, with the policy in the key policy.yaml. Replaces `document`.
+  # Do not use the name habitat-webhook-policy, because Helm and Argo CD delete the chart's own ConfigMap.
   configMap: ""
   # Send all pods and workloads of enabled namespaces to the webhook, not only annotated ones. Needed for rules with
   # `inject: true`.

@@ -36,6 +36,7 @@ PROGRAMS = {
     "etcd": ("etcd",),
     "kubernetes-helm": ("helm",),
     "coredns": ("coredns",),
+    "argocd-cli": ("argocd",),
 }
 PER_RELEASE = ("kubernetes-server", "kubernetes-client", "kubernetes-node")
 """The packages that are locked once for each of RELEASES."""

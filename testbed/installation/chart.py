@@ -3,7 +3,7 @@
 deploy/install.yaml                       the chart with its default values, and the Namespace
 tests/deploy/renders/NAME.patch.yaml      what NAME.values.yaml changes in those objects
 webhook/diagnosis/explain/shipped.json    the webhook configurations of install.yaml, for `explain` without a cluster
-webhook/common/manifests/installation.yaml       install.yaml with placeholders, for `habitat-webhook install`
+webhook/common/manifests/installation.yaml  install.yaml with placeholders, for `habitat-webhook install`
 
 `make install-yaml` writes all of them. Before that, it writes the version into all files that name it, and
 deploy/chart/added-values.yaml.

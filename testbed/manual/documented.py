@@ -14,13 +14,21 @@ from testbed.processes import command_line
 EXAMPLE_REGISTRY = "registry.example.com"
 
 
-def run(cluster: Cluster, page: str, heading: str, *extra_arguments: str, registry: str = EXAMPLE_REGISTRY) -> None:
+def run(
+    cluster: Cluster,
+    page: str,
+    heading: str,
+    *extra_arguments: str,
+    registry: str = EXAMPLE_REGISTRY,
+    revision: int = 0,
+) -> None:
     """Run the commands below a heading, with `extra_arguments` appended to each. Raises KubectlError or HelmError.
 
     Commands that build an image are skipped, because the test cluster runs no containers. `registry` replaces the
-    one in the manual.
+    one in the manual, and `revision` replaces REVISION.
     """
-    for line in (line.replace(EXAMPLE_REGISTRY, registry) for line in commands(page)[heading]):
+    for written in commands(page)[heading]:
+        line = written.replace(EXAMPLE_REGISTRY, registry).replace("REVISION", str(revision))
         if line.startswith("habitat-webhook ") and " | kubectl " in line:
             _run_pipeline(cluster, line, extra_arguments)
             continue

@@ -67,6 +67,7 @@ from testbed.services import (
     web,
 )
 from testbed.services.connection import connected, require_tools
+from testbed.services.installation import limits, permissions, repairs
 from testbed.services.packages import (
     GREETER,
     HTTP_PORT,
@@ -98,6 +99,7 @@ MODULES += (config_sources, config_from_env)
 MODULES += (bind_restarts, bind_edits, saved_state, restores)
 MODULES += (peerless, releases)
 MODULES += (rejections, apiserver_outage, hardening, neighbors)
+MODULES += (limits, permissions, repairs)
 SCENARIOS = [scenario for module in MODULES for scenario in module.SCENARIOS]
 ERRORS = (
     NodeError,
@@ -179,12 +181,16 @@ def _installed_product(
     tree = tree_of(arguments.commit) if arguments.commit else ROOT
     # These steps can download, so they precede the change to the cluster's network.
     ensure_program("helm")
+    if any(scenario.name == "installation/argo-cd" for scenario in scenarios):
+        ensure_program("argocd")
     upgrades = [scenario.batch.name for scenario in scenarios if scenario.batch and scenario in upgrade.SCENARIOS]
     upgrades += [gateway.BEFORE_TOKENS for scenario in scenarios if "gateway/rollback" in scenario.operations]
     upgrades += [first.BEFORE_STAND_INS for scenario in scenarios if "binds/first/upgrade" in scenario.operations]
     upgrades += [config_sources.BEFORE_REPORTS for scenario in scenarios if scenario.name == config_sources.UPGRADE]
     upgrades += [bind_restarts.BEFORE_SAVED_STATE for s in scenarios if "binds/upgrade" in s.operations]
-    upgrades += [hardening.RELEASES["0.5.0"] for s in scenarios if s.name.startswith("hardened/upgrade")]
+    upgrades += [
+        hardening.RELEASES["0.5.0"] for s in scenarios if s.name.startswith(("hardened/upgrade", "installation/move"))
+    ]
     for commit in upgrades:
         cached_image(tree_of(commit))
     if upgrades or not arguments.reuse:
@@ -249,7 +255,7 @@ def _options(arguments: argparse.Namespace) -> Options:
 
 def _needs_workers(operation: str) -> bool:
     areas = ("data/", "availability/", "supervisor/", "gateway/cost", "stop/node/", "own-builder/", "rollout/webhook")
-    areas += ("rejected/", "apiserver-down/", "hardened/", "neighbors/")
+    areas += ("rejected/", "apiserver-down/", "hardened/", "neighbors/", "installation/")
     return operation.startswith(areas) or operation.endswith((*upgrade.NODE_OPERATIONS, "node-dies", "binds/restart"))
 
 

@@ -14,6 +14,8 @@ from testbed.controlplane.client import Cluster, existing_cluster
 from testbed.controlplane.pki import Pair
 from testbed.controlplane.programs import ensure_program
 from testbed.image import product
+from testbed.installation import audit
+from testbed.installation.rights import ACCOUNT, NAMESPACE, SERVE_ACCOUNT, user_name
 from testbed.node.cluster import REGISTRY, running_cluster
 from testbed.node.machine import NodeError
 from testbed.node.requirements import unmet_requirement
@@ -47,11 +49,22 @@ def require_tools(supervisors: Sequence[Path], kubeconfig: Path | None) -> None:
         raise NodeError(reason)
 
 
+def audit_folder() -> Path:
+    """Return the folder in which the cluster's API server logs the requests of the installation."""
+    folder = storage().with_name("services-audit")
+    folder.mkdir(exist_ok=True)
+    return folder
+
+
 @contextlib.contextmanager
 def connected(kubeconfig: Path | None, scratch: Path, *, keep: bool) -> Iterator[tuple[Cluster, Registry]]:
     """Yield the cluster and its registry. Without a kubeconfig, start the cluster and enter its network."""
     if kubeconfig is None:
-        with running_cluster(CLUSTER, workers=WORKERS, keep=keep, registry_storage=storage()) as cluster:
+        flags = audit.flags(audit_folder(), user_name(NAMESPACE, ACCOUNT), user_name(NAMESPACE, SERVE_ACCOUNT))
+        audit.log(audit_folder()).write_text("")
+        with running_cluster(
+            CLUSTER, workers=WORKERS, keep=keep, registry_storage=storage(), apiserver_flags=flags
+        ) as cluster:
             yield cluster, Registry(REGISTRY)
     else:
         kubectl = Path(shutil.which("kubectl") or ensure_program("kubectl"))

@@ -32,7 +32,7 @@ _INJECTED = "habitat.sh/injected"
 _CONFLICT_RETRIES = 3
 
 
-def _follow(run: Run, heading: str, position: int = 0) -> None:
+def follow(run: Run, heading: str, position: int = 0) -> None:
     """Run a command of the runbook in the scenario's namespace. Repeat it after a conflict, as the page says."""
     command = re.sub(r"\bshop\b", run.namespace, commands("runbook.md")[heading][position])
     cluster = run.product.cluster
@@ -80,17 +80,17 @@ def _procedure(run: Run, name: str) -> None:
     with requests(web) as result.traffic, contextlib.ExitStack() as switch:
         with webhook_down(run):
             began = time.monotonic()
-            _follow(run, "Inject the workload")
+            follow(run, "Inject the workload")
             until("a refused pod", lambda: "FailedCreate" in web.kubectl("get", "events"), 60)
-            switch.callback(_follow, run, SWITCHES[name], 1)
-            _follow(run, SWITCHES[name])
+            switch.callback(follow, run, SWITCHES[name], 1)
+            follow(run, SWITCHES[name])
             web.wait_for_rollout()
             result.seconds = time.monotonic() - began
             result.require(not old & {pod.uid for pod in web.pods()}, "the pods were not replaced")
             result.require(_has_leader(web), "the new pods have no leader")
         switch.close()
         web.wait_for_rollout()
-        _follow(run, "Return to normal")
+        follow(run, "Return to normal")
         web.wait_for_rollout()
     result.require_no_failed_request()
     result.require(_template(web) == original, "the template differs from the original")

@@ -96,8 +96,8 @@ class Product:
         )
         return None if result.returncode else int(json.loads(result.stdout)["version"])
 
-    def install(self, tree: Path | None = None) -> None:
-        """Install a source tree, or upgrade to it. Pods that already run its image are not restarted."""
+    def install(self, tree: Path | None = None, *arguments: str) -> None:
+        """Install a source tree, or upgrade to it, with more `arguments` of Helm. Unchanged pods keep running."""
         tree = tree or self.tree
         image = cached_image(tree)
         tag = content_tag(image)
@@ -107,7 +107,9 @@ class Product:
             # The registry may have another port than before, and the node still has the image under its earlier name.
             repository = installed["repository"] if installed["tag"] == tag else repository
         values = f"--set-string=image.repository={repository},image.tag={tag}"
-        self._helm("upgrade", "--install", RELEASE, str(tree / "deploy" / "chart"), "--create-namespace", values)
+        self._helm(
+            "upgrade", "--install", RELEASE, str(tree / "deploy" / "chart"), "--create-namespace", values, *arguments
+        )
         self.wait_until_running()
 
     def set_values(self, values: str) -> None:

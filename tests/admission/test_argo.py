@@ -18,6 +18,12 @@ def test_rollout_is_judged_like_its_deployment(name):
     assert (actual.problems, actual.warning_codes) == (expected.problems, expected.warning_codes)
 
 
+def test_rollout_gets_no_advice_to_use_a_strategy_that_argo_lacks():
+    case = CASES["a claim in a rolling update"]
+    advised = ["Recreate" in str(review_workload(manifest).decision.warnings) for manifest in (case, as_rollout(case))]
+    assert advised == [True, False]
+
+
 @pytest.mark.parametrize("updated", [3, 1])
 def test_edit_of_a_rollout_gets_the_warning_of_a_deployment(updated):
     old, new = deployment() | {"status": {"replicas": 3, "updatedReplicas": updated}}, deployment({"group": "other"})

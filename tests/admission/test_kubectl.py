@@ -9,7 +9,7 @@ import json
 import re
 import uuid
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -26,12 +26,14 @@ from tests.admission.workloads import (
     ORIGINALS,
     SERVICE,
     as_rollout,
+    review_workload,
     stateful_set,
     workload,
 )
 from webhook.admission.workloads import ALL_CHECKS
 from webhook.common.findings.links import DOCS_URL
 from webhook.common.findings.warning import MAX_WARNING_LENGTH
+from webhook.inject import EngineSettings
 
 TEXTS = Path(__file__).parent / "texts"
 NOT_LABELED, DISABLED = "not labeled", "disabled"
@@ -128,6 +130,28 @@ def test_unlabeled_namespace_gets_a_warning(env: Environment, assert_golden: Cal
     code, output = env.dry_run(workload(), namespace=NOT_LABELED)
     assert code == 0
     assert_golden("a namespace without a label", output)
+
+
+def test_workload_that_needs_more_than_is_installed_gets_warnings(assert_golden: Callable[[str, str], None]) -> None:
+    everything = EngineSettings(shared_rings=frozenset({"shared.infra"}))
+    small = replace(
+        everything, watch_namespaces=frozenset({"shop", "data"}), talks_to_supervisors=False, watches_config_maps=False
+    )
+    binds = "a:service/web, b:service/db.data, c:service/db.infra"
+    options = {"habitat.sh/bind": binds, "habitat.sh/config-map": "web", "habitat.sh/ring": "shared.infra"}
+    needy = [workload(annotations=LEADER, replicas=3), workload(annotations=SERVICE | options)]
+    texts = [text for manifest in needy for text in review_workload(manifest, settings=small).decision.warnings]
+    assert_golden("a small installation", "".join(f"Warning: {text}\n" for text in texts))
+    for manifest, settings in ((workload(), small), *((manifest, everything) for manifest in needy)):
+        assert review_workload(manifest, settings=settings).decision.warnings == ()
+
+
+def test_pod_template_is_reviewed(env: Environment) -> None:
+    """An Argo Rollout can take its pods from one."""
+    template = {"apiVersion": "v1", "kind": "PodTemplate", "metadata": {"name": "web"}}
+    code, output = env.dry_run(template | {"template": workload(annotations=INVALID)["spec"]["template"]})
+    assert (code, "habitat.sh/topology" in output) == (1, True)
+    assert env.dry_run(template | {"template": workload()["spec"]["template"]})[0] == 0
 
 
 def test_invalid_workload_is_accepted_if_it_is_not_injected(env: Environment) -> None:
@@ -285,7 +309,8 @@ def test_every_review_is_counted_and_logged_with_its_codes(env: Environment) -> 
 
 def test_no_golden_file_is_stale() -> None:
     files = {path.stem for path in TEXTS.iterdir()}
-    assert files == {name.replace(" ", "-") for name in (*CASES, *EDITS, "a namespace without a label", "a repair")}
+    others = ("a namespace without a label", "a repair", "a small installation")
+    assert files == {name.replace(" ", "-") for name in (*CASES, *EDITS, *others)}
 
 
 def test_golden_files_cover_every_declared_warning() -> None:

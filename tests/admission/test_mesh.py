@@ -55,8 +55,10 @@ def test_warning_names_the_supervisors_ports_that_do_not_bypass_linkerd(on_names
     assert [text.partition(": ")[2] for text in found] == ([f"add {missing} to {SKIP}"] if missing else [])
 
 
-def test_warning_names_the_annotation_of_istio() -> None:
-    shop = namespace({}, **{"istio-injection": "enabled"})
+@pytest.mark.parametrize("label", ["istio-injection", "istio.io/rev"])
+def test_warning_names_the_annotation_of_istio(label: str) -> None:
+    assert warnings(workload(), namespace({}, **{label: "enabled"} | {"istio-injection": "disabled"})) == []
+    shop = namespace({}, **{label: "enabled"})
     [text] = warnings(workload(), shop)
     assert text.endswith(f"add 9631,9638 to {EXCLUDE}")
     assert warnings(workload(annotations=SERVICE | {EXCLUDE: "9631,9638"}), shop) == []

@@ -57,12 +57,21 @@ def with_fields(pod: dict[str, Any] | None = None, **container: Any) -> dict[str
     return workload(pod={"containers": [{"name": "web", "image": "i", **container}], **(pod or {})})
 
 
-def review_workload(manifest: dict[str, Any], *, before: dict[str, Any] | None = None, **labels: str) -> ReviewResponse:
+def review_workload(
+    manifest: dict[str, Any],
+    *,
+    before: dict[str, Any] | None = None,
+    settings: EngineSettings | None = None,
+    **labels: str,
+) -> ReviewResponse:
     """Review a workload in a namespace with these labels. `before` is its previous version."""
     body = encode_json(review(manifest, operation="UPDATE" if before else "CREATE", oldObject=before))
     request = parse_workload_review(body)
     context = InjectionContext(
-        request.namespace, claim_templates=request.claim_templates, namespace_labels=labels or ENABLED
+        request.namespace,
+        claim_templates=request.claim_templates,
+        namespace_labels=labels or ENABLED,
+        settings=settings or EngineSettings(),
     )
     return validate_workload(request, context)
 

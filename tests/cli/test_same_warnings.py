@@ -15,6 +15,7 @@ from tests.admission.workloads import CASES, SERVICE, stateful_set, workload
 from tests.golden.cases import EXAMPLES, GOLDEN, SHARED_RINGS
 from webhook.admission.context import ContextBuilder
 from webhook.admission.edits import EDIT_CHECKS
+from webhook.admission.installation import INSTALLATION_CHECKS
 from webhook.admission.request import ReviewRequest
 from webhook.admission.server.app import create_app
 from webhook.admission.server.metrics import ServeMetrics
@@ -29,6 +30,9 @@ from webhook.inject.workloads import iter_objects
 
 NEED_EARLIER_VERSION = {*EDIT_CHECKS, ApplyWarning.NOT_INJECTABLE}
 """These warnings compare a workload with the one in the cluster, so a file cannot cause them."""
+
+NEED_SMALL_INSTALLATION = set(INSTALLATION_CHECKS)
+"""These depend on Helm values that `inject` does not take. tests/admission/test_kubectl.py has their workloads."""
 
 ENABLED, UNLABELED, MESHED = "habitat.sh/injection=enabled", "team=a", "istio-injection=enabled"
 WARNING = "  warning: "
@@ -93,7 +97,9 @@ def test_commands_print_the_warnings_of_validate(monkeypatch: pytest.MonkeyPatch
             assert of_inject == of_explain["warnings"], manifest
             assert [text for text in of_inject if not text.startswith("the webhook refuses")] == expected, manifest
     unseen = {warning for warning in ApplyWarning if not any(server.has_sent(warning) for server in servers.values())}
-    assert unseen == NEED_EARLIER_VERSION, "each warning needs a workload in tests/admission/workloads.py"
+    assert unseen == NEED_EARLIER_VERSION | NEED_SMALL_INSTALLATION, (
+        "each warning needs a workload in tests/admission/workloads.py"
+    )
 
 
 @pytest.mark.parametrize("name", ["a leader that can lose data", "a time window without times"])

@@ -78,10 +78,13 @@ def test_helm_lint_passes(case: Render) -> None:
 
 def test_nothing_is_looked_up_generated_or_left_to_chance() -> None:
     text = "".join(path.read_text() for path in (CHART / "templates").rglob("*.*"))
+    # One lookup can only refuse an upgrade, which would delete the policy. It changes no object.
+    [refusal] = re.findall(r"\{\{- \$owner := .*\n\{\{- if .*\n +\{\{- fail .*\n\{\{- end \}\}", text)
+    assert text.count("$owner") == refusal.count("$owner")
     chance = (
         r"\b(lookup|rand[A-Z]\w*|gen(CA|SelfSigned|Signed|Private)\w*|uuidv4|now|shuffle|derivePassword|htpasswd)\b"
     )
-    assert re.findall(r"\{\{[^}]*" + chance, text) == []
+    assert re.findall(r"\{\{[^}]*" + chance, text.replace(refusal, "")) == []
 
 
 def test_no_secret_and_no_ca_bundle_is_rendered(objects: list[Document]) -> None:
@@ -147,6 +150,7 @@ CONTRADICTIONS = {
     "images.build=true,follow.enabled=true,follow.checkImages=false": "follow.checkImages is false",
     "images.build=true,follow.enabled=true,follow.registries=null": "follow.registries is empty",
     "images.build=true,follow.enabled=true": "images.origins is empty: name the origins",
+    "watchNamespaces={shop,kube-system}": "watchNamespaces has kube-system, in which no pod is injected",
     "controller.serviceAccount.name=habitat-webhook": "the same ServiceAccount, habitat-webhook: ",
     "serve.podDisruptionBudget.minAvailable=1,serve.podDisruptionBudget.maxUnavailable=1": "Kubernetes allows one of",
 }
@@ -294,7 +298,7 @@ def test_serve_may_only_read_what_it_needs_and_write_events(name: str, objects: 
     keyless = {"apiGroups": [""], "resources": ["configmaps"], "resourceNames": [KEYLESS], "verbs": ["list", "watch"]}
     pods = {"apiGroups": [""], "resources": ["pods"], "verbs": ["get"]}
     stateful_sets = {"apiGroups": ["apps"], "resources": ["statefulsets"], "verbs": ["get"]}
-    assert permissions_of_serve(objects) == ([] if name == "minimal" else [watch, pods, stateful_sets, write, keyless])
+    assert permissions_of_serve(objects) == ([] if name == "minimal" else [pods, stateful_sets, write, watch, keyless])
     assert (f"--keyless-rings={KEYLESS}" in chart.command_line(container(objects, SERVE))) == (name != "minimal")
     assert "data" not in named(objects, "ConfigMap", KEYLESS), "an upgrade would reset the list"
 
@@ -397,7 +401,7 @@ def test_validating_webhooks_fail_open_and_exclude_the_same_namespaces_as_inject
     objects = chart.documents(name)
     pods = named(objects, "MutatingWebhookConfiguration", "habitat-webhook")["webhooks"][0]
     entries = named(objects, "ValidatingWebhookConfiguration", "habitat-webhook")["webhooks"]
-    assert len(entries) == (3 if name == "policy" else 2)
+    assert len(entries) == (4 if name == "policy" else 3)
     for entry in entries:
         assert (entry["failurePolicy"], entry["sideEffects"]) == ("Ignore", "None")
         assert entry["namespaceSelector"]["matchExpressions"][1] == pods["namespaceSelector"]["matchExpressions"][1]
@@ -415,9 +419,12 @@ def test_validating_webhooks_fail_open_and_exclude_the_same_namespaces_as_inject
 @pytest.mark.usefixtures("programs")
 def test_rollout_guard_and_its_permissions_come_together(value: str, remaining: str) -> None:
     objects = parse(template(f"--set={value}"))
-    [entry] = named(objects, "ValidatingWebhookConfiguration", "habitat-webhook")["webhooks"]
+    entries = named(objects, "ValidatingWebhookConfiguration", "habitat-webhook")["webhooks"]
     reads_pods = ["pods"] in [rule["resources"] for rule in permissions_of_serve(objects)]
-    assert (entry["name"], reads_pods) == (remaining, remaining == "rollout.habitat.sh")
+    assert ({entry["name"].removeprefix("podtemplates.") for entry in entries}, reads_pods) == (
+        {remaining},
+        remaining == "rollout.habitat.sh",
+    )
 
 
 @pytest.mark.parametrize("flag", ["--set=images.supervisor=2", "--set-json=images.supervisor=1.6"])

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import shlex
 from collections.abc import Iterator
 from functools import partial
 from pathlib import Path
@@ -11,8 +12,9 @@ import pytest
 from cryptography import x509
 
 from testbed.controlplane.client import Cluster
-from testbed.installation.chart import CHART, NAMESPACE, RELEASE, helm
+from testbed.installation.chart import CHART, NAMESPACE, RELEASE, HelmError, helm
 from testbed.manual.documented import run
+from testbed.manual.page import commands
 from testbed.processes.controller import FAST_LEASE_FLAGS, controller
 from testbed.processes.inpod import InPod
 from tests.deploy.installed import Installed
@@ -49,14 +51,24 @@ def test_helm_upgrades_rolls_back_and_uninstalls_and_the_ca_stays(release: Insta
     helm("install", RELEASE, str(CHART), *HELM_FLAGS, kubeconfig=release.cluster.kubeconfig)
     release.wait_until_available()
     release.publish_ca()
-    for seconds, more in ((3, ()), (4, ("--server-side=true",))):
+    for seconds, more in ((3, ("--server-side=false", "--force-conflicts=false")), (4, ())):
         change = f"--set=admission.timeoutSeconds={seconds}"
         run(release.cluster, "upgrade-uninstall.md", "Upgrade with Helm", change, *more)
         assert timeouts() == {seconds}
         assert release.image().startswith("registry.example.com/"), "the upgrade has reset the image"
         assert release.has_ca(), f"the upgrade has taken the CA away: {more}"
-    run(release.cluster, "upgrade-uninstall.md", "Roll back")
+    fail_open, _ = commands("runbook.md")["Fail open"]
+    release.cluster.kubectl(*shlex.split(fail_open)[1:])  # kubectl now owns a field that Helm 4 wants to set.
+    run(release.cluster, "upgrade-uninstall.md", "Roll back", revision=2)
     assert timeouts() == {3}
+    assert {webhook["failurePolicy"] for webhook in release.configuration()["webhooks"]} == {"Fail"}
+    with pytest.raises(HelmError, match="Helm would delete it"):
+        run(
+            release.cluster,
+            "upgrade-uninstall.md",
+            "Upgrade with Helm",
+            "--set=policy.configMap=habitat-webhook-policy",
+        )
     assert release.has_ca(), "the rollback has taken the CA away"
     run(release.cluster, "upgrade-uninstall.md", "Uninstall with Helm")
     release.assert_removed()

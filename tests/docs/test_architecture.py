@@ -14,7 +14,7 @@ def test_table_of_packages_is_current() -> None:
 
 def test_every_path_on_the_page_exists() -> None:
     contributing = (ROOT / "CONTRIBUTING.md").read_text()
-    leadership = (ROOT / "webhook" / "rings" / "leadership" / "README.md").read_text()
+    leadership = (ROOT / "webhook" / "rings" / "leaders" / "README.md").read_text()
     text = PAGE.read_text() + leadership + contributing[contributing.index("## Find your way") :]
     paths = re.findall(r"`((?:\.\./)?[a-z]+/[\w/]*(?:\.py|\.md)?)`", text)
     folders = (ROOT, ROOT / "webhook", ROOT / "tests" / "controller" / "rings")

@@ -6,6 +6,7 @@ import json
 import shlex
 from collections.abc import Sequence
 from datetime import UTC, datetime
+from itertools import pairwise
 
 import pytest
 
@@ -177,7 +178,8 @@ def test_documented_api_server_metrics_exist(webhook_down: Cluster) -> None:
 def test_selectors_for_velero_parse(cluster: Cluster) -> None:
     """Velero and this command of kubectl both use `ParseToLabelSelector`, which refuses the operator `!=`."""
     lines = (shlex.split(command) for command in DOCUMENTED_COMMANDS if command.startswith("velero "))
-    documented = {words[words.index("--selector") + 1] for words in lines if "--selector" in words}
+    values = (value for words in lines for flag, value in pairwise(words) if flag in ("--selector", "--or-selector"))
+    documented = {selector for value in values for selector in value.split(" or ")}
     parse = ("create", "poddisruptionbudget", "any", "--min-available=1", "--dry-run=client", "--selector")
     assert documented
     assert [text for text in (*documented, "a!=b") if cluster.run_kubectl(*parse, text).returncode] == ["a!=b"]

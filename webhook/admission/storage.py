@@ -78,7 +78,8 @@ def _check_shared_claim(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
         return
     location = data_location(reviewed)
     if location and location.kind == CLAIM and "$(" not in location.path:  # A variable gives each pod its own folder.
-        yield {}
+        advice = "run one replica with the strategy Recreate, or use volumeClaimTemplates"
+        yield {"advice": "use a StatefulSet instead of a Rollout" if reviewed.workload.kind == "Rollout" else advice}
 
 
 def _check_claim_retention(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:

@@ -12,6 +12,7 @@ from typing import Any
 from webhook.admission.decision import ReviewResponse, build_decision
 from webhook.admission.edits import EDIT_CHECKS
 from webhook.admission.fields import FIELD_CHECKS
+from webhook.admission.installation import INSTALLATION_CHECKS
 from webhook.admission.mesh import MESH_CHECKS
 from webhook.admission.policy.follow import check_follow, with_notes
 from webhook.admission.request import WorkloadRequest
@@ -34,7 +35,7 @@ from webhook.inject.annotations.options import WORKLOAD_OPTIONS
 from webhook.inject.annotations.problems import Problem
 from webhook.inject.workloads import workload_settings
 
-ALL_CHECKS = {**EDIT_CHECKS, **STORAGE_CHECKS, **CHECKS, **MESH_CHECKS, **FIELD_CHECKS}
+ALL_CHECKS = {**EDIT_CHECKS, **STORAGE_CHECKS, **INSTALLATION_CHECKS, **CHECKS, **MESH_CHECKS, **FIELD_CHECKS}
 """The warnings about data come first, because a response has room for only a few."""
 
 

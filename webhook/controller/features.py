@@ -61,8 +61,13 @@ class Rings:
             core.features += [rounds, Binds(core, rounds)]
         else:
             self.healing, self.leaders = HealingOff(core), LeadersOff(core)
-        self.configuration = Configuration(core, settings)
         self.reporting = Reporting(core, metrics.groups, self.healing.crash_looping)
-        core.features += [self.healing, self.leaders, self.configuration, self.reporting]
+        core.features += [self.healing, self.leaders, self.reporting]
+        listeners = [self.reporting.on_round]
+        watches = {"ConfigMap": not settings.ignore_config_maps, "Secret": settings.watch_secrets}
+        if kinds := [kind for kind, is_watched in watches.items() if is_watched]:
+            self.configuration = Configuration(core, settings, kinds)
+            core.features.append(self.configuration)
+            listeners.append(self.configuration.on_round)
         if rounds:
-            rounds.listeners += [self.configuration.on_round, self.reporting.on_round]
+            rounds.listeners += listeners

@@ -22,6 +22,7 @@ from webhook.common.runtime.settings import (
     check_log_level,
     check_namespace,
     check_object_name,
+    namespace_list,
     parse_address,
     setting,
 )
@@ -54,6 +55,9 @@ class ControllerSettings(CoreSettings):
         "0.0.0.0:8080",
         "Address for /livez, /readyz and /metrics in plain HTTP, as host:port. Port 0 selects a free port.",
     )
+    ignore_config_maps: bool = setting(
+        default=False, doc="Neither check nor deliver changed ConfigMaps. The controller then reads none of a team's."
+    )
     watch_secrets: bool = setting(
         default=False, doc="Also deliver changed Secrets to running Supervisors. Requires permission to read Secrets."
     )
@@ -64,8 +68,8 @@ class ControllerSettings(CoreSettings):
     )
     gossip: str = setting(
         "managed",
-        "managed: contact Supervisors, to repair split rings and to replace leaders. none: never contact them, so that "
-        "split rings stay split.",
+        "managed: contact Supervisors, to repair split rings, to replace leaders, and to deliver binds to Services. "
+        "none: never contact them.",
         choices=_MODES,
     )
     handover_delay: float = setting(
@@ -181,8 +185,7 @@ class ControllerSettings(CoreSettings):
             check_object_name(getattr(self, name), name)
         if self.ca_secret == self.tls_secret:
             raise SettingError(f"--ca-secret and --tls-secret are both {self.ca_secret!r}; use two different Secrets")
-        for namespace in self.excluded():
-            check_namespace(namespace, "--excluded-namespaces")
+        self.excluded()
         if self.ca_days < 3 * self.leaf_days:
             raise SettingError(
                 f"--ca-days {self.ca_days} and --leaf-days {self.leaf_days}: a CA must live at least three times as "
@@ -214,7 +217,7 @@ class ControllerSettings(CoreSettings):
 
     def excluded(self) -> frozenset[str]:
         """Return the additional namespaces that are never sent to the webhook."""
-        return frozenset(self.excluded_namespaces.replace(",", " ").split())
+        return namespace_list(self.excluded_namespaces, "--excluded-namespaces")
 
     def certificate_policy(self, namespace: str) -> RotationPolicy:
         """Return how the CA and the certificate are renewed."""

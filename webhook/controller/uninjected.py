@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import math
 import threading
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -18,8 +18,8 @@ from webhook.admission.policy.loaded import LoadedPolicy
 from webhook.common.findings.doctor_codes import DoctorCode
 from webhook.common.findings.pod_causes import Cause
 from webhook.common.kube.errors import ApiError
-from webhook.common.kube.informer import Informer
 from webhook.common.kube.paths import path_to
+from webhook.common.kube.scope import ScopedInformer, collection_paths
 from webhook.common.objects.raw import mapping
 from webhook.common.runtime.log import format_stack
 from webhook.common.runtime.metrics import MetricsRegistry
@@ -58,6 +58,7 @@ class UninjectedPodChecker:
     def __init__(self, context: ControllerContext) -> None:
         settings, log = context.settings, context.log
         self._client = context.client
+        self._paths = collection_paths("/api/v1", "pods", settings.watched())
         self._scope = WebhookScope(own_namespace=context.namespace, excluded=settings.excluded())
         self._policy = None
         if settings.policy:
@@ -103,18 +104,18 @@ class UninjectedPodChecker:
         while self._active.wait() and not self._stopping.is_set():
             self._wake.clear()
             options: dict[str, Any] = {"labels": _UNLABELED, "fields": _UNFINISHED, "metadata_only": True}
-            informer = Informer(
-                self._client, "/api/v1/pods", suspect, lambda *_: None, name="other pods", log=self._log, **options
+            informer: ScopedInformer[Suspect] = ScopedInformer(
+                self._client, self._paths, suspect, lambda *_: None, name="other pods", log=self._log, **options
             )
             informer.start()  # A standby does not watch, so it costs the API server nothing.
             while self._active.is_set() and not self._stopping.is_set():
                 if informer.wait_synced(_SYNC_CHECK_SECONDS):
-                    self._try_check(informer.store)
+                    self._try_check(informer)
                     self._wake.wait(self._interval)
                     self._wake.clear()
             informer.stop()
 
-    def _try_check(self, suspects: Mapping[str, Suspect]) -> None:
+    def _try_check(self, suspects: ScopedInformer[Suspect]) -> None:
         try:
             self._check(suspects)
         except ApiError as error:
@@ -122,13 +123,13 @@ class UninjectedPodChecker:
         except Exception as error:  # noqa: BLE001 -- this thread must continue
             self._log("error", "uninjected pods not counted", exception=format_stack(error))
 
-    def _pages(self, namespaces: set[str]) -> Iterator[list[dict[str, Any]]]:
-        """Yield the pods that have our labels, and all other pods of some namespaces."""
+    def _pages(self, paths: Iterable[str], namespaces: set[str]) -> Iterator[list[dict[str, Any]]]:
+        """Yield the pods at some paths that have our labels, and all other pods of some namespaces."""
         queries = [(path_to("/api/v1/namespaces", name, "pods"), _UNLABELED) for name in sorted(namespaces)]
-        for path, labels in (("/api/v1/pods", SELECTOR), *queries):
+        for path, labels in (*((path, SELECTOR) for path in paths), *queries):
             yield from (page for page, _ in self._client.list(path, labels=labels))
 
-    def _check(self, suspects: Mapping[str, Suspect]) -> None:
+    def _check(self, suspects: ScopedInformer[Suspect]) -> None:
         scope = self._scope
         if self._policy is not None:
             self._policy.read()
@@ -142,7 +143,8 @@ class UninjectedPodChecker:
             for raw in page
         }
         count, waiting = 0, missing_shell.WaitingPods()
-        for page in self._pages({pod.namespace for pod in suspects.values() if pod.is_in_scope(labels, scope)}):
+        paths = [path for namespace, path in self._paths.items() if not suspects.lacks(namespace)]
+        for page in self._pages(paths, {p.namespace for p in suspects.store.values() if p.is_in_scope(labels, scope)}):
             if self._stopping.is_set() or not self._is_leader():
                 return
             owners = list(find_uninjected(page, labels, scope))

@@ -8,6 +8,7 @@ from typing import Any
 
 from webhook.common.kube.client import Client
 from webhook.common.kube.paths import path_to
+from webhook.inject.decide import INJECTION_LABEL
 
 
 def list_objects(
@@ -21,6 +22,13 @@ def list_objects(
 def read_namespace(client: Client, name: str) -> dict[str, Any]:
     """Return the metadata of a namespace."""
     return client.get(path_to("/api/v1/namespaces", name), metadata_only=True)
+
+
+def labeled_namespaces(client: Client) -> list[str]:
+    """Return the namespaces that are enabled for injection, except for those that are being deleted."""
+    labels, fields = f"{INJECTION_LABEL}=enabled", "status.phase=Active"
+    listed = list_objects(client, "/api/v1/namespaces", labels, fields=fields, metadata_only=True)
+    return [raw["metadata"]["name"] for raw in listed]
 
 
 def collection_path(root: str, resource: str, namespace: str) -> str:

@@ -32,6 +32,7 @@ class _Mesh(NamedTuple):
 
 _LINKERD = _Mesh("linkerd.io/inject", "config.linkerd.io/skip-inbound-ports")
 _ISTIO = _Mesh("sidecar.istio.io/inject", "traffic.sidecar.istio.io/excludeInboundPorts")
+_ISTIO_REVISION = "istio.io/rev"
 _ENABLED = ("true", "enabled")
 
 
@@ -61,10 +62,19 @@ def inherited_settings(namespace: Mapping[str, Any]) -> dict[str, str]:
     return {key: str(annotations[key])[:_MAX_VALUE_LENGTH] for key in _LINKERD if key in annotations}
 
 
+def _istio_default(metadata: Mapping[str, Any], namespace_labels: Mapping[str, str]) -> str | None:
+    """Return whether Istio injects a pod that does not ask. `istio-injection` outranks the label of a revision.
+
+    See "Controlling the injection policy" in Istio's manual.
+    """
+    has_revision = _ISTIO_REVISION in namespace_labels or _ISTIO_REVISION in mapping(metadata, "labels")
+    return namespace_labels.get("istio-injection", "enabled" if has_revision else None)
+
+
 def find_bypass(template: Mapping[str, Any], context: InjectionContext) -> Bypass | None:
     """Return which ports bypass the proxy of Linkerd or Istio, or None if the pods of a template get neither."""
     metadata = mapping(template, "metadata")
-    inherited = {_ISTIO.request: (context.namespace_labels or {}).get("istio-injection"), **context.mesh_settings}
+    inherited = {_ISTIO.request: _istio_default(metadata, context.namespace_labels or {}), **context.mesh_settings}
     settings = {**inherited, **mapping(metadata, "annotations"), **mapping(metadata, "labels")}
     for mesh in (_LINKERD, _ISTIO):
         if settings.get(mesh.request) in _ENABLED and not mapping(template, "spec").get("hostNetwork"):

@@ -289,6 +289,10 @@ annotations:
   {{- with $annotations }}
   {{- toYaml . | nindent 2 }}
   {{- end }}
+  {{- with .Values.watchNamespaces }}
+  # Tells the command line that the controller is limited, too, and not only this configuration.
+  habitat.sh/watch-namespaces: {{ join "," . | quote }}
+  {{- end }}
   {{- if eq .Values.certificates.mode "certManager" }}
   # cert-manager's cainjector writes the caBundle of all entries.
   cert-manager.io/inject-ca-from: {{ .Release.Namespace }}/{{ include "habitat-webhook.fullname" . }}-tls

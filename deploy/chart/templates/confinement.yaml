@@ -169,6 +169,14 @@ spec:
       message: >-
         the controller of habitat-webhook may set habitat.sh/config-generation only to at most 64 characters of a-z
         and 0-9
+    {{- if ne .Values.rings.gossip "managed" }}
+    # It chooses no leaders, and only removes the labels of an earlier controller.
+    - expression: >-
+        !variables.update || ['habitat.sh/leader', 'habitat.sh/follower'].all(k, !(k in variables.labels) ||
+        k in variables.oldLabels && variables.labels[k] == variables.oldLabels[k])
+      reason: Forbidden
+      message: with rings.gossip=none, the controller of habitat-webhook may only remove the labels of leaders and followers
+    {{- end }}
     # Only users request a switchover. The controller removes the request, and writes a code if it refuses it.
     - expression: >-
         !variables.update || ['habitat.sh/switchover', 'habitat.sh/switchover-refused'].all(k,

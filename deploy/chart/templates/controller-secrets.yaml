@@ -1,32 +1,16 @@
+{{- /*
+For rings.watchSecrets. The controller reads only the Secrets that injected pods mount, but RBAC cannot name those, so a
+stolen token could read all.
+*/}}
+{{- define "habitat-webhook.secretRules" }}
+# To deliver a changed Secret within seconds instead of about a minute. This allows reading EVERY Secret.
+- apiGroups: [""]
+  resources: [secrets]
+  verbs: [get, list, watch]
+{{- end }}
+
 {{- if .Values.rings.watchSecrets }}
-{{- $name := include "habitat-webhook.fullname" . }}
-{{- $scope := dict "root" . "component" "controller" }}
-# For --watch-secrets: Supervisors get a changed Secret (config-secret) within seconds. Without this role it takes the
-# kubelet about a minute.
-#
-# This lets the controller read EVERY Secret of the cluster, because RBAC cannot name the Secrets that pods will mount. The
-# controller reads only those that injected pods mount, but a stolen token could read all.
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRole
-metadata:
-  name: {{ $name }}-watch-secrets
-  {{- include "habitat-webhook.metadata" $scope | nindent 2 }}
-rules:
-  - apiGroups: [""]
-    resources: [secrets]
-    verbs: [get, list, watch]
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRoleBinding
-metadata:
-  name: {{ $name }}-watch-secrets
-  {{- include "habitat-webhook.metadata" $scope | nindent 2 }}
-roleRef:
-  apiGroup: rbac.authorization.k8s.io
-  kind: ClusterRole
-  name: {{ $name }}-watch-secrets
-subjects:
-  - kind: ServiceAccount
-    name: {{ include "habitat-webhook.controllerAccount" . | toYaml }}
-    namespace: {{ .Release.Namespace }}
+{{- $name := printf "%s-watch-secrets" (include "habitat-webhook.fullname" .) }}
+{{- $role := dict "root" . "component" "controller" "name" $name "account" (include "habitat-webhook.controllerAccount" .) }}
+{{- include "habitat-webhook.grant" (set $role "namespaced" (include "habitat-webhook.secretRules" .)) }}
 {{- end }}

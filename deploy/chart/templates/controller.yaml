@@ -1,7 +1,7 @@
 {{- $name := include "habitat-webhook.fullname" . }}
 {{- $scope := dict "root" . "component" "controller" "role" .Values.controller "name" (printf "%s-controller" $name) }}
 {{- /* The standby has the Lease before a leader on the same dead node has had the time to step down. */}}
-{{- $_ := set $scope "settings" (dict "HABITAT_WEBHOOK_SHORT_LEASE" "true") }}
+{{- $_ := set $scope "settings" (merge (dict "HABITAT_WEBHOOK_SHORT_LEASE" "true") (include "habitat-webhook.scopeSettings" . | fromYaml)) }}
 {{- with .Values.controller.objectLabels }}
   {{- $_ := set $scope.settings "HABITAT_WEBHOOK_OBJECT_LABELS" (toJson .) }}
 {{- end }}
@@ -15,7 +15,7 @@
 {{- if .Values.rings.startRollouts }}
   {{- $_ := set $scope.settings "HABITAT_WEBHOOK_START_ROLLOUTS" "true" }}
 {{- end }}
-# The controller. The ClusterRole and the Role of the same name have its permissions.
+# The controller. The roles of the same name have its permissions.
 {{- if .Values.controller.serviceAccount.create }}
 apiVersion: v1
 kind: ServiceAccount
@@ -77,6 +77,9 @@ spec:
             - --adopt-keys={{ join "," .Values.rings.adoptKeys }}
             {{- if ne .Values.rings.gossip "managed" }}
             - --gossip={{ .Values.rings.gossip }}
+            {{- end }}
+            {{- if not .Values.controller.injectionCheck }}
+            - --injection-check=0
             {{- end }}
             {{- if .Values.rings.watchSecrets }}
             - --watch-secrets

@@ -54,13 +54,15 @@ spec:
         - {port: health, protocol: TCP}
   egress:
     {{- include "habitat-webhook.toAPIServer" . | nindent 4 }}
+    {{- if eq .Values.rings.gossip "managed" }}
     - to:
-        - namespaceSelector: {}
+        - namespaceSelector: {{ with include "habitat-webhook.onlyWatched" . }}{matchExpressions: [{{ trimPrefix "- " . }}]}{{ else }}{}{{ end }}
           podSelector:
             matchExpressions:
               - {key: habitat.sh/service, operator: Exists}
       ports:
         - {protocol: TCP}
+    {{- end }}
     {{- if .Values.follow.enabled }}
     # Builder and registries. Their addresses change, and so does the port where there is a proxy.
     - ports:

@@ -1,4 +1,5 @@
-{{- if hasPrefix "system-" .Values.priorityClassName }}
+{{- /* In kube-system, no quota is needed, and ours would also count the critical pods of other add-ons. */}}
+{{- if and (hasPrefix "system-" .Values.priorityClassName) (ne .Release.Namespace "kube-system") }}
 {{- $name := include "habitat-webhook.fullname" . }}
 # Some clusters, such as GKE, allow pods of this priority only in namespaces with a quota for it. This quota is high enough
 # for every installation.

@@ -1,6 +1,18 @@
 {{- $ := . }}
 {{- $name := include "habitat-webhook.fullname" . }}
 {{- $scope := dict "root" . "component" "admission" "role" .Values.serve "name" $name }}
+{{- $_ := set $scope "settings" (include "habitat-webhook.scopeSettings" . | fromYaml) }}
+{{- if ne .Values.rings.gossip "managed" }}
+  {{- $_ := set $scope.settings "HABITAT_WEBHOOK_GOSSIP" .Values.rings.gossip }}
+{{- end }}
+{{- if and .Release.IsInstall (has .Release.Namespace (list "kube-system" "kube-public" "kube-node-lease")) }}
+  {{- fail (printf "the namespace %s belongs to Kubernetes, and has other pods. Install the chart in a namespace of its own, such as habitat-webhook." .Release.Namespace) }}
+{{- end }}
+{{- range .Values.watchNamespaces }}
+  {{- if has . (include "habitat-webhook.excluded" $ | fromYamlArray) }}
+    {{- fail (printf "watchNamespaces has %s, in which no pod is injected: it is kube-system, kube-node-lease, the webhook's own namespace, or in admission.excludedNamespaces. Remove it from one of the lists." .) }}
+  {{- end }}
+{{- end }}
 {{- $delay := int .Values.serve.shutdownDelay }}
 {{- $drain := int .Values.serve.drainTimeout }}
 {{- if and (eq .Values.admission.failurePolicy "Fail") (lt (int .Values.serve.replicas) 2) (not .Values.serve.allowSingleReplica) }}
@@ -16,7 +28,7 @@
 {{- if eq $account (include "habitat-webhook.controllerAccount" .) }}
   {{- fail (printf "serve and controller have the same ServiceAccount, %s: the webhook would have the permissions of the controller. Change serve.serviceAccount.name or controller.serviceAccount.name." $account) }}
 {{- end }}
-# The admission role. The ClusterRole of the same name has its permissions.
+# The admission role. The roles of the same name have its permissions.
 {{- if .Values.serve.serviceAccount.create }}
 apiVersion: v1
 kind: ServiceAccount

@@ -49,6 +49,7 @@ webhooks:
           operator: NotIn
           values:
             {{- include "habitat-webhook.excluded" . | nindent 12 }}
+        {{- with include "habitat-webhook.onlyWatched" $ }}{{ nindent 8 . }}{{ end }}
     matchConditions:
       # Skips ReplicaSets and Jobs whose owners were checked.
       - &applied
@@ -77,6 +78,31 @@ webhooks:
           object.metadata.annotations.exists(name, name.startsWith('habitat.sh/') &&
           !(has(oldObject.metadata.annotations) && name in oldObject.metadata.annotations &&
           oldObject.metadata.annotations[name] == object.metadata.annotations[name]))
+
+  # A PodTemplate has no spec, so it needs its own conditions. An Argo Rollout can take its pods from one.
+  - name: podtemplates.validate.habitat.sh
+    admissionReviewVersions: [v1]
+    clientConfig: *client
+    failurePolicy: Ignore
+    matchPolicy: Equivalent
+    sideEffects: None
+    timeoutSeconds: {{ .Values.admission.timeoutSeconds }}
+    rules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [podtemplates]
+        scope: Namespaced
+    namespaceSelector:
+      matchExpressions:
+        - {key: habitat.sh/injection, operator: NotIn, values: [disabled]}
+        - *never
+        {{- with include "habitat-webhook.onlyWatched" $ }}{{ nindent 8 . }}{{ end }}
+    matchConditions:
+      - name: annotated
+        expression: >-
+          has(object.template.metadata) && has(object.template.metadata.annotations) &&
+          object.template.metadata.annotations.exists(name, name.startsWith('habitat.sh/'))
   {{- if .Values.policy.optIn }}
 
   # Also workloads without annotations in labeled namespaces, because the policy may opt them in.
@@ -92,6 +118,7 @@ webhooks:
       matchExpressions:
         - {key: habitat.sh/injection, operator: In, values: [enabled]}
         - *never
+        {{- with include "habitat-webhook.onlyWatched" $ }}{{ nindent 8 . }}{{ end }}
     matchConditions:
       - *applied
       - *template
@@ -133,6 +160,7 @@ webhooks:
           operator: NotIn
           values:
             {{- include "habitat-webhook.excluded" . | nindent 12 }}
+        {{- with include "habitat-webhook.onlyWatched" $ }}{{ nindent 8 . }}{{ end }}
     objectSelector:
       matchLabels:
         habitat.sh/topology: leader

@@ -48,6 +48,7 @@ webhooks:
           operator: NotIn
           values:
             {{- include "habitat-webhook.excluded" . | nindent 12 }}
+        {{- with include "habitat-webhook.onlyWatched" $ }}{{ nindent 8 . }}{{ end }}
     # CEL, evaluated by the API server. Each access is guarded, because with failurePolicy Fail an expression that cannot be
     # evaluated rejects the pod. {{ if .Values.policy.optIn }}Pods without annotations are sent, too, because the policy may opt them in.
     {{- else }}Pods without our annotations are not sent.{{ end }}
@@ -77,6 +78,7 @@ webhooks:
         # NotIn also matches namespaces without the label.
         - {key: habitat.sh/injection, operator: NotIn, values: [enabled, disabled]}
         - *never
+        {{- with include "habitat-webhook.onlyWatched" $ }}{{ nindent 8 . }}{{ end }}
     matchConditions:
       - name: opted-in
         expression: >-

@@ -143,7 +143,46 @@ def test_public_client_of_an_identity_provider_saves_each_renewal(
         client, _ = connect(echo, tls, **{"auth-provider": {"name": "oidc", "config": settings}})
         assert client.get("/version") == f"Bearer {id_token(1)}"
         assert "status 400, and no ID token); log in again" in str(assert_api_error(client.get, "/version"))
-    assert "refresh-token: r++\n" in (tmp_path / "config").read_text()
+    [saved] = yaml.safe_load((tmp_path / "config").read_text())["users"]
+    assert saved["user"]["auth-provider"]["config"]["refresh-token"] == "r++"
+
+
+def test_kubectl_reads_the_same_values_after_a_renewal(cluster: Cluster, tmp_path: Path, tls: CertificateFiles) -> None:
+    """Without their quotes, kubectl takes these values for numbers and booleans, although PyYAML does not."""
+
+    def provider(request: Request) -> None:
+        tokens = {"id_token": id_token(time.time() + 3600), "refresh_token": "0999"}
+        request.send(200, tokens if request.command == "POST" else {"token_endpoint": f"{request.server.url}/token"})
+
+    def as_kubectl_reads() -> Any:
+        return json.loads(cluster.kubectl("config", "view", "--raw", "-o", "json", f"--kubeconfig={file}"))
+
+    with scripted(provider, tls) as server:
+        file = tmp_path / "config"
+        file.write_text(f"""
+            current-context: "y"
+            contexts: [{{name: "y", context: {{cluster: "n", user: "1e3"}}}}]
+            clusters: [{{name: "n", cluster: {{server: "{server.url}", certificate-authority: "{tls.ca}"}}}}]
+            users:
+              - name: "0o17"
+                user:
+                  exec: {{command: aws, env: [{{name: AWS_PROFILE, value: "012345678901"}}], provideClusterInfo: y}}
+              - name: "1e3"
+                user:
+                  auth-provider:
+                    name: oidc
+                    config:
+                      {{idp-issuer-url: "{server.url}", idp-certificate-authority: "{tls.ca}", refresh-token: "1"}}
+            """)
+        before = as_kubectl_reads()
+        with closing(Client.connect(file, user_agent="test")) as client:
+            client.get("/version")
+    after = as_kubectl_reads()
+    settings = after["users"][1]["user"]["auth-provider"]["config"]
+    assert settings.pop("id-token")
+    assert settings["refresh-token"] == "0999"
+    settings["refresh-token"] = "1"
+    assert after == before
 
 
 def test_token_file_wins_and_is_read_for_each_request(connect: Connect, tmp_path: Path, tls: CertificateFiles) -> None:

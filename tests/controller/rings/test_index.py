@@ -68,7 +68,7 @@ def test_write_that_a_restore_has_undone_is_forgotten_after_the_next_list() -> N
     api = Api()
     api.objects["pods"]["shop/web-1"] = stored(injected_pod("web-1"), "10.0.0.1")
     controller = Harness(api).controller
-    informer, index = controller._informers[0], controller._index
+    informer, index = controller._informers[0].informers[""], controller._index
     informer._list(informer._begin_list())
     [listed] = index.pods(RING)
     index.put_written(replace(listed, resource_version=900, peers=PEERS))

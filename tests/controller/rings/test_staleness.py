@@ -10,6 +10,7 @@ from unittest.mock import Mock
 import pytest
 
 from testbed.rings.model.apiserver import SHARED, ApiServer, StoredPod
+from testbed.servers.apiserver import FakeApiServer
 from testbed.supervisor.running.clock import Clock
 from webhook.common.kube.client import ApiError
 from webhook.common.names.rings import Ring, shared_rings
@@ -57,6 +58,18 @@ def test_stale_list_is_not_current(current: list[StoredPod]) -> None:
 def test_pod_of_a_namespace_that_may_not_join_does_not_block_an_appointment() -> None:
     assert confirms([ONE, TWO, pod(3, "outsider")], shared_rings("shared.infra:apps"))
     assert not confirms([ONE, TWO, pod(3, "apps")], shared_rings("shared.infra:apps"))
+
+
+def test_limited_installation_asks_each_namespace_and_skips_one_that_was_deleted() -> None:
+    def confirmed(*current: StoredPod, denied: str) -> bool:
+        api = FakeApiServer()
+        api.objects["pods"] = {f"{stored.namespace}/{stored.name}": stored.json() for stored in current}
+        api.refusals = dict.fromkeys(("pods /", f"pods {denied}/"), ApiError(403, "Forbidden", ""))
+        return match_api_server(api.client(), Log("error"), SHARED, [ring_pod(ONE.json())], ("apps", "gone", "infra"))
+
+    assert confirmed(ONE, pod(3, "unlisted"), denied="gone")
+    assert not confirmed(ONE, pod(3, "apps"), denied="gone")
+    assert not confirmed(ONE, denied="infra")
 
 
 def test_list_is_not_current_while_the_api_server_does_not_confirm_it() -> None:

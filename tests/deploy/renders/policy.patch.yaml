@@ -17,7 +17,7 @@
     - log-shipper
 - {op: remove, path: /MutatingWebhookConfiguration habitat-webhook/webhooks/0/matchConditions/0}
 - op: add
-  path: /ValidatingWebhookConfiguration habitat-webhook/webhooks/1
+  path: /ValidatingWebhookConfiguration habitat-webhook/webhooks/2
   value:
     name: unannotated.validate.habitat.sh
     admissionReviewVersions: [v1]

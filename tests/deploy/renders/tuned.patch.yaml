@@ -153,6 +153,8 @@
 - {op: add, path: /ValidatingWebhookConfiguration habitat-webhook/webhooks/0/namespaceSelector/matchExpressions/1/values/3, value: backup}
 - {op: replace, path: /ValidatingWebhookConfiguration habitat-webhook/webhooks/1/timeoutSeconds, value: 3}
 - {op: add, path: /ValidatingWebhookConfiguration habitat-webhook/webhooks/1/namespaceSelector/matchExpressions/1/values/3, value: backup}
+- {op: replace, path: /ValidatingWebhookConfiguration habitat-webhook/webhooks/2/timeoutSeconds, value: 3}
+- {op: add, path: /ValidatingWebhookConfiguration habitat-webhook/webhooks/2/namespaceSelector/matchExpressions/1/values/3, value: backup}
 - {op: add, path: /ValidatingAdmissionPolicy habitat-webhook-controller-events/metadata/labels/example.com~1cost-center, value: '4711'}
 - {op: add, path: /ValidatingAdmissionPolicy habitat-webhook-events/metadata/labels/example.com~1cost-center, value: '4711'}
 - {op: add, path: /ValidatingAdmissionPolicy habitat-webhook-controller-pods/metadata/labels/example.com~1cost-center, value: '4711'}

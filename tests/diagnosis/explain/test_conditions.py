@@ -39,7 +39,7 @@ OBJECTS = st.fixed_dictionaries({"metadata": METADATA, "spec": SPEC}).map(as_cel
 def test_every_condition_of_the_chart_is_known() -> None:
     cases = [path.name.removesuffix(".values.yaml") for path in RENDERS.glob("*.values.yaml")]
     documents = [*install(), *(document for case in cases for document in rendered(case))]
-    entries = [entry for entry in webhook_entries(documents) if not entry.guards_deletions]
+    entries = [entry for entry in webhook_entries(documents) if entry.reviews_new_pods]
     expressions = {" ".join(expression.split()) for entry in entries for _, expression in entry.conditions}
     assert expressions
     assert expressions <= set(CHART_CONDITIONS)

@@ -18,6 +18,7 @@ from webhook.common.runtime.settings import (
     check_log_level,
     check_namespace,
     check_object_name,
+    namespace_list,
     parse_address,
     setting,
 )
@@ -66,6 +67,11 @@ class ServeSettings:
         "Rings that pods in other namespaces may join, as a comma-separated list of name.namespace. To admit only some "
         "namespaces, write name.namespace:guest for each of them.",
     )
+    watch_namespaces: str = setting("", "The controller's setting of this name, for warnings about workloads.")
+    gossip: str = setting(
+        "managed", "The controller's setting of this name, for warnings.", choices=("managed", "none")
+    )
+    ignore_config_maps: bool = setting(default=False, doc="The controller's setting of this name, for warnings.")
     policy: str = setting("", "File with the policy. Changes are loaded automatically. Default: no policy.")
     policy_config_map: str = setting(
         "", "ConfigMap in --own-namespace that contains the policy. If the policy is invalid, an Event on it says why."
@@ -111,7 +117,7 @@ class ServeSettings:
             check_object_name(self.keyless_rings, "keyless_rings")
             if not self.own_namespace:
                 raise SettingError("--keyless-rings needs --own-namespace, which has the ConfigMap")
-        self._shared_rings()
+        self.engine_settings()
 
     def worker_count(self) -> int:
         """Return the number of processes that serve reviews."""
@@ -126,6 +132,9 @@ class ServeSettings:
             shared_rings=self._shared_rings(),
             ipv6=self.listen.startswith("["),  # Only an IPv6 cluster needs an IPv6 listener.
             commit=commit(),
+            watch_namespaces=namespace_list(self.watch_namespaces, "--watch-namespaces"),
+            talks_to_supervisors=self.gossip == "managed",
+            watches_config_maps=not self.ignore_config_maps,
         )
 
     def _shared_rings(self) -> frozenset[str]:

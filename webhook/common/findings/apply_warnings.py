@@ -62,11 +62,11 @@ class ApplyWarning(WarningKind, Enum):
     )
     SHARED_DATA_FOLDER = (
         "SharedDataFolder",
-        "two pods can use one data folder: run one replica with the strategy Recreate, or use volumeClaimTemplates",
+        "two pods can use one data folder: {advice}",
         (
             "All pods mount the same claim, and a rolling update starts the new pod before the old one has stopped. "
             "`ReadWriteOnce` does not prevent that on one node. Most databases then fail to start, or damage their "
-            "files."
+            "files. An Argo Rollout has neither the strategy `Recreate` nor claim templates."
         ),
     )
     SCALING_DELETES_DATA = (
@@ -83,6 +83,19 @@ class ApplyWarning(WarningKind, Enum):
         (
             "Without a persistent volume, a new member of a leader group can copy the data only from an old one that "
             'still runs. If the group keeps no data, set `habitat.sh/stateless: "true"`.'
+        ),
+    )
+    FEATURE_OFF = (
+        "FeatureOff",
+        "{effect}, because the installation has {value}",
+        "Ask your platform team for the feature. See [Install only the core](install.md#install-only-the-core).",
+    )
+    NOT_WATCHED = (
+        "NotWatched",
+        "{what} is outside the installation's watchNamespaces, so these pods cannot start",
+        (
+            "Ask your platform team to add its namespace. See [Limit it to some "
+            "namespaces](install.md#limit-it-to-some-namespaces)."
         ),
     )
     NAMESPACE_NOT_ENABLED = (

@@ -82,6 +82,15 @@ class CheckCode(FindingKind, Enum):
             "one stays in force."
         ),
     )
+    NAMESPACES = (
+        "namespaces",
+        Severity.ERROR,
+        "Does the installation watch every namespace that uses it?",
+        (
+            "Add the namespace to the Helm value watchNamespaces, or remove what is named. "
+            f"See {DOCS_URL}/install.md#limit-it-to-some-namespaces"
+        ),
+    )
     CALL = (
         "call",
         Severity.ERROR,

@@ -507,6 +507,15 @@ class RingCode(FindingKind, Enum):
             "rings.shared."
         ),
     )
+    NAMESPACE_NOT_WATCHED = (
+        "NamespaceNotWatched",
+        Severity.ERROR,
+        (
+            "The installation is limited to other namespaces. Here, new pods are not injected, running pods get no "
+            "peers and no new leader, and no bind or shared ring is delivered from here."
+        ),
+        "Ask the platform team to add the namespace to the Helm value watchNamespaces.",
+    )
     SERVICE_MISSING = (
         "ServiceMissing",
         Severity.ERROR,

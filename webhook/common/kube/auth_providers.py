@@ -7,9 +7,10 @@ for TLS and proxies, and does not verify a provider without a configured CA.
 from __future__ import annotations
 
 import json
+import threading
 import time
 from base64 import urlsafe_b64decode
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from http import HTTPStatus
 from pathlib import Path
@@ -22,7 +23,7 @@ from urllib3.exceptions import HTTPError
 
 from webhook.common.kube import transport
 from webhook.common.kube.errors import ConfigError
-from webhook.common.kube.kubeconfig import Entry, parse_document
+from webhook.common.kube.kubeconfig import Entry
 from webhook.common.kube.tls import Certificates
 from webhook.common.objects.raw import mapping, string
 from webhook.common.runtime.files import replace_content
@@ -44,18 +45,19 @@ class _OidcProvider:
     """Renews an expired token and saves it in the kubeconfig, because a refresh token may be valid only once."""
 
     def __init__(self, settings: Entry) -> None:
-        self._settings = settings
+        self._settings, self._lock = settings, threading.Lock()
 
     def __call__(self) -> str:
-        if _has_expired(self._settings.text("id-token")):
-            previous, tokens = self._settings, self._renew()
-            self._settings = replace(previous, fields={**previous.fields, **tokens})
-            _save(previous, tokens)
-        return f"Bearer {self._settings.text('id-token')}"
+        with self._lock:
+            if _has_expired(self._settings.text("id-token"), can_renew=bool(self._settings.text("refresh-token"))):
+                previous, tokens = self._settings, self._renew()
+                self._settings = replace(previous, fields={**previous.fields, **tokens})
+                _save(previous, tokens)
+            return f"Bearer {self._settings.text('id-token')}"
 
     def _renew(self) -> dict[str, str]:
         text = self._settings.text
-        for key in ("idp-issuer-url", "client-id", "refresh-token"):
+        for key in ("idp-issuer-url", "refresh-token"):
             if not text(key):
                 raise _no_token(self._settings, f"`{key}` is missing")
         _, discovery = self._request("GET", f"{text('idp-issuer-url').rstrip('/')}/.well-known/openid-configuration")
@@ -88,23 +90,54 @@ class _OidcProvider:
         return response.status, content if isinstance(content, dict) else {}
 
 
-def _has_expired(token: str) -> bool:
-    """Return whether an ID token is about to expire, or is missing or malformed."""
+def _has_expired(token: str, *, can_renew: bool) -> bool:
+    """Return whether an ID token is about to expire, or is missing or malformed. kubectl renews one without an end."""
     try:
         claims = json.loads(urlsafe_b64decode(token.split(".")[1] + "=="))
-        return "exp" in claims and float(claims["exp"]) < time.time() + _EXPIRY_MARGIN_SECONDS
+        return float(claims["exp"]) < time.time() + _EXPIRY_MARGIN_SECONDS if "exp" in claims else can_renew
     except (LookupError, TypeError, ValueError):
         return True
 
 
 def _save(settings: Entry, tokens: Mapping[str, str]) -> None:
-    """Write new tokens to each user of the kubeconfig that has these settings."""
-    content = parse_document(settings.file.read_bytes())
-    for entry in content["users"]:
+    """Write new tokens to each user of the kubeconfig that has the same refresh token."""
+    content = settings.file.read_bytes()
+    try:
+        document = json.loads(content)
+    except ValueError:
+        # kubectl reads `y` and 012345678901 differently from PyYAML, so each value keeps its spelling and its quotes.
+        root = yaml.compose(content, yaml.SafeLoader)
+        for node in _mappings(root):
+            if {key.value: value.value for key, value in node.value}.get("refresh-token") == settings.text(
+                "refresh-token"
+            ):
+                node.value = [pair for pair in node.value if pair[0].value not in tokens]
+                node.value += [(_quoted(key), _quoted(value)) for key, value in tokens.items()]
+        replace_content(settings.file, yaml.serialize(root, allow_unicode=True).encode())
+        return
+    for entry in document["users"]:
         provider = mapping(mapping(entry, "user"), "auth-provider")
         if provider.get("config") == settings.fields:
             provider["config"].update(tokens)
-    replace_content(settings.file, yaml.safe_dump(content, sort_keys=False).encode())
+    replace_content(settings.file, json.dumps(document, indent=2).encode())
+
+
+def _mappings(root: yaml.Node | None) -> Iterator[yaml.Node]:
+    """Yield each mapping of a document once, however many aliases it has."""
+    pending, seen = [root], set()
+    while pending:
+        if (node := pending.pop()) in seen:
+            continue
+        seen.add(node)
+        if isinstance(node, yaml.MappingNode):
+            pending += [value for _, value in node.value]
+            yield node
+        elif isinstance(node, yaml.SequenceNode):
+            pending += node.value
+
+
+def _quoted(text: str) -> yaml.Node:
+    return yaml.ScalarNode("tag:yaml.org,2002:str", text, style='"')
 
 
 def _legacy_authorization(provider: Entry) -> str:

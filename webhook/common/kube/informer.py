@@ -145,6 +145,9 @@ class Informer(Generic[T]):
         self.relists = 0
         """The number of lists after the first one."""
 
+        self.is_forbidden = False
+        """Whether the API server has refused the last failed list for lack of permission."""
+
         self.last_contact = float("-inf")
         """When the API server last sent something (`time.monotonic()`). It ends each watch within a minute."""
 
@@ -418,6 +421,7 @@ class Informer(Generic[T]):
 
     def _list_failed(self, error: ApiError, *, has_pages: bool) -> None:
         self._request_list()
+        self.is_forbidden = error.status == 403
         is_down = _is_unreachable(error) and not has_pages and self._watch is None
         self._stop.wait(self._delay_after(error, self._list_retries, is_down=is_down))
 

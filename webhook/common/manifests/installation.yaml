@@ -139,7 +139,7 @@ spec:
 
 ---
 # Source: habitat-webhook/templates/controller.yaml
-# The controller. The ClusterRole and the Role of the same name have its permissions.
+# The controller. The roles of the same name have its permissions.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -153,7 +153,7 @@ automountServiceAccountToken: false
 
 ---
 # Source: habitat-webhook/templates/serve.yaml
-# The admission role. The ClusterRole of the same name has its permissions.
+# The admission role. The roles of the same name have its permissions.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -200,7 +200,6 @@ data:
 
 ---
 # Source: habitat-webhook/templates/controller-certificates.yaml
-# For --certificates=managed: the controller issues the CA and the webhook's certificate, and publishes the CA in caBundle.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -210,11 +209,11 @@ metadata:
     app.kubernetes.io/name: habitat-webhook
     app.kubernetes.io/version: version-placeholder
 rules:
-  # To notice a changed caBundle at once. RBAC cannot limit a watch to a name.
+  # To notice a changed caBundle at once. This allows reading all webhook configurations.
   - apiGroups: [admissionregistration.k8s.io]
     resources: [mutatingwebhookconfigurations, validatingwebhookconfigurations]
     verbs: [list, watch]
-  # To repair it. A ValidatingAdmissionPolicy allows only changes of caBundle, in configurations with our label.
+  # To publish the CA in caBundle, and to repair it.
   - apiGroups: [admissionregistration.k8s.io]
     resources: [mutatingwebhookconfigurations, validatingwebhookconfigurations]
     resourceNames: [habitat-webhook]
@@ -222,10 +221,6 @@ rules:
 
 ---
 # Source: habitat-webhook/templates/controller-rbac.yaml
-# The controller's permissions. The policies named habitat-webhook-controller-* limit them to certain objects and fields, so
-# always apply both. Certificates and Secrets have separate roles, which are only created if they are needed.
-#
-# A ClusterRole, because every namespace can have injected pods.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -235,15 +230,10 @@ metadata:
     app.kubernetes.io/name: habitat-webhook
     app.kubernetes.io/version: version-placeholder
 rules:
-  # To list the members of rings, and to write their annotations habitat.sh/peers and habitat.sh/config-generation, the labels
-  # of leaders and followers, the deletion cost of leaders, and responses to requests for a switchover.
+  # To list the members of rings, and to write their peers and the controller's other annotations and labels.
   - apiGroups: [""]
     resources: [pods]
     verbs: [list, watch, patch]
-  # To find pods that should have been injected but were not. Reads metadata only, every five minutes.
-  - apiGroups: [""]
-    resources: [namespaces]
-    verbs: [list]
   # To learn from the kubelet's Events that an image has no shell for the injected startup probe.
   - apiGroups: [""]
     resources: [events]
@@ -274,11 +264,13 @@ rules:
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create, patch]
+  # To find pods that should have been injected but were not. Reads metadata only, every five minutes.
+  - apiGroups: [""]
+    resources: [namespaces]
+    verbs: [list]
 
 ---
 # Source: habitat-webhook/templates/serve-rbac.yaml
-# `serve` reads namespaces, reads single pods and StatefulSets unless admission.rolloutGuard=false, and writes Events unless
-# serve.events=false. serve.namespaces=none removes all permissions.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -288,14 +280,11 @@ metadata:
     app.kubernetes.io/name: habitat-webhook
     app.kubernetes.io/version: version-placeholder
 rules:
-  # list and watch fill the cache. get reads a namespace that is not cached yet.
-  - apiGroups: [""]
-    resources: [namespaces]
-    verbs: [get, list, watch]
-  # The rollout guard reads a StatefulSet and its pods by name.
+  # The rollout guard reads the pods of a StatefulSet by name, which also shows their literal variables.
   - apiGroups: [""]
     resources: [pods]
     verbs: [get]
+  # The rollout guard reads a StatefulSet by name.
   - apiGroups: [apps]
     resources: [statefulsets]
     verbs: [get]
@@ -303,6 +292,10 @@ rules:
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create, patch]
+  # For the labels and the defaults of namespaces. get reads a namespace that is not cached yet.
+  - apiGroups: [""]
+    resources: [namespaces]
+    verbs: [get, list, watch]
 
 ---
 # Source: habitat-webhook/templates/controller-certificates.yaml
@@ -363,8 +356,6 @@ subjects:
 
 ---
 # Source: habitat-webhook/templates/controller-certificates.yaml
-# In its own namespace: the CA and the certificate with their private keys. The controller polls these two Secrets, so it
-# needs neither list nor watch.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -375,19 +366,18 @@ metadata:
     app.kubernetes.io/name: habitat-webhook
     app.kubernetes.io/version: version-placeholder
 rules:
+  # The CA and the certificate with their private keys. The controller polls these two Secrets.
   - apiGroups: [""]
     resources: [secrets]
     resourceNames: [habitat-webhook-ca, habitat-webhook-tls]
     verbs: [get, update]
-  # RBAC cannot limit create to names. A ValidatingAdmissionPolicy does.
+  # To create these two Secrets.
   - apiGroups: [""]
     resources: [secrets]
     verbs: [create]
 
 ---
 # Source: habitat-webhook/templates/controller-rbac.yaml
-# In its own namespace: the Lease for leader election, the master key from which all ring keys are derived, and the list of
-# rings without a key.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -398,29 +388,32 @@ metadata:
     app.kubernetes.io/name: habitat-webhook
     app.kubernetes.io/version: version-placeholder
 rules:
+  # The Lease says which controller is active.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     resourceNames: [habitat-webhook-controller]
     verbs: [get, update]
+  # The master key, from which all ring keys are derived.
   - apiGroups: [""]
     resources: [secrets]
     resourceNames: [habitat-webhook-ring-keys]
     verbs: [get]
+  # The list of rings without a key, for the webhook.
   - apiGroups: [""]
     resources: [configmaps]
     resourceNames: [habitat-webhook-keyless-rings]
     verbs: [patch]
-  # Separate, because RBAC cannot limit create to names.
+  # To create the Lease. RBAC cannot limit create to names.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [create]
+  # To create the master key.
   - apiGroups: [""]
     resources: [secrets]
     verbs: [create]
 
 ---
 # Source: habitat-webhook/templates/serve-rbac.yaml
-# In its own namespace: the list of rings without a key, which the controller writes.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -431,6 +424,7 @@ metadata:
     app.kubernetes.io/name: habitat-webhook
     app.kubernetes.io/version: version-placeholder
 rules:
+  # The list of rings without a key, which the controller writes.
   - apiGroups: [""]
     resources: [configmaps]
     resourceNames: [habitat-webhook-keyless-rings]
@@ -931,6 +925,30 @@ webhooks:
           object.metadata.annotations.exists(name, name.startsWith('habitat.sh/') &&
           !(has(oldObject.metadata.annotations) && name in oldObject.metadata.annotations &&
           oldObject.metadata.annotations[name] == object.metadata.annotations[name]))
+
+  # A PodTemplate has no spec, so it needs its own conditions. An Argo Rollout can take its pods from one.
+  - name: podtemplates.validate.habitat.sh
+    admissionReviewVersions: [v1]
+    clientConfig: *client
+    failurePolicy: Ignore
+    matchPolicy: Equivalent
+    sideEffects: None
+    timeoutSeconds: 5
+    rules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [podtemplates]
+        scope: Namespaced
+    namespaceSelector:
+      matchExpressions:
+        - {key: habitat.sh/injection, operator: NotIn, values: [disabled]}
+        - *never
+    matchConditions:
+      - name: annotated
+        expression: >-
+          has(object.template.metadata) && has(object.template.metadata.annotations) &&
+          object.template.metadata.annotations.exists(name, name.startsWith('habitat.sh/'))
 
   # Makes the rollout of a StatefulSet replace one member of a leader group at a time (docs/leaders.md).
   - name: rollout.habitat.sh

@@ -61,6 +61,14 @@ def format_address(socket_address: tuple[Any, ...]) -> str:
     return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 
+def namespace_list(text: str, source: str) -> frozenset[str]:
+    """Parse names of namespaces that are separated by commas. Raises SettingError, whose message names `source`."""
+    names = text.replace(",", " ").split()
+    for name in names:
+        check_namespace(name, source)
+    return frozenset(names)
+
+
 def check_bounds(settings: object, bounds: Bounds) -> None:
     """Raise SettingError for the first number that is out of bounds."""
     for name, (minimum, maximum) in bounds.items():

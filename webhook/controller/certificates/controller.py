@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from datetime import UTC, datetime
 
 from certs.stores import SecretStore
+from webhook.common.findings.model import FindingKind
 from webhook.common.kube.election import NotLeadingError
 from webhook.common.kube.errors import ApiError
 from webhook.common.kube.times import boot_clock
@@ -33,6 +35,7 @@ class CertificateController:
         self._events = context.recorder("habitat.sh/certificate-controller")
         self._loop = Loop("certificates", self._reconcile, debounce=_DEBOUNCE_SECONDS)
         self._retries = 0
+        self._is_limited = bool(settings.watched())
         configurations = WebhookConfigurations(client, self._loop.wake, resync=settings.resync, log=self._log)
         self._informers = configurations.informers
         self._reconciler = CertificateReconciler(
@@ -43,7 +46,7 @@ class CertificateController:
             now=lambda: client.clock() or datetime.now(UTC),  # The API server verifies certificates by its clock.
             monotonic=boot_clock,
             is_leader=lambda: self._loop.active and context.leading(),
-            record_event=self._events.event,
+            record_event=self._record_event,
             metrics=self._metrics,
             log=self._log,
         )
@@ -70,6 +73,12 @@ class CertificateController:
         if not self._loop.pause():
             self._log("warning", "a reconciliation of the certificates is still running, although leadership has ended")
         self._metrics.reset()
+
+    def _record_event(self, regarding: Mapping[str, str], kind: FindingKind, note: str) -> None:
+        """Record an Event. Those of cluster-scoped objects would go to the namespace default, outside the limit."""
+        if self._is_limited and not regarding.get("namespace"):
+            regarding = self._reconciler.tls_secret.reference
+        self._events.event(regarding, kind, note)
 
     def _reconcile(self) -> float:
         """Reconcile once, and return the seconds until the next reconciliation."""

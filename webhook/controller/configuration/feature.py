@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from functools import partial
 from typing import Any
 
@@ -18,11 +19,13 @@ from webhook.rings.rounds.result import RoundResult
 
 
 class Configuration(Feature):
-    def __init__(self, core: RingController, settings: ControllerSettings) -> None:
+    """Delivers the objects of some `kinds`, which are "ConfigMap" and "Secret"."""
+
+    def __init__(self, core: RingController, settings: ControllerSettings, kinds: Collection[str]) -> None:
         self._core, self._index, reconciler = core, core.context.index, core.reconciler
         watched = {
             kind: core.watch(f"{kind.lower()}s", _project, partial(self._on_source, kind), metadata_only=True)
-            for kind in (("ConfigMap", "Secret") if settings.watch_secrets else ("ConfigMap",))
+            for kind in kinds
         }
         self.sources = SourceReader(reconciler.services, watched)
         self.waves = WaveReconciler(reconciler.services, reconciler.writer, settings.pace())

@@ -27,8 +27,7 @@ class ObjectVersion:
 class SourceReader:
     """Reads each version of a source once.
 
-    `watched` has the cached objects by kind and "namespace/name". It lacks the kind "Secret" unless Secrets are
-    watched.
+    `watched` has the cached objects by kind and "namespace/name". It has only the kinds that are watched.
     """
 
     def __init__(self, services: ServiceReconciler, watched: Mapping[str, Mapping[str, ObjectVersion]]) -> None:

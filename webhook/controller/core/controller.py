@@ -16,6 +16,7 @@ from webhook.common.kube.election import NotLeadingError
 from webhook.common.kube.events import Recorder
 from webhook.common.kube.informer import Informer
 from webhook.common.kube.queue import WorkQueue
+from webhook.common.kube.scope import ScopedInformer, collection_paths
 from webhook.common.names.rings import Ring
 from webhook.common.runtime.log import Log, format_stack
 from webhook.controller.core.context import RingContext
@@ -78,7 +79,7 @@ class RingController:
             return self._leading.is_set() and has_lease()
 
         self.context = RingContext(client, settings, namespace, index, allowed, metrics, events, Refusals(events), log)
-        self._informers: list[Informer[Any]] = []
+        self._informers: list[ScopedInformer[Any]] = []
         self._pods = self.watch("pods", _project_pod, self._on_pod, labels=SELECTOR, on_relist=self._on_pods_relisted)
         services = self.watch("services", service.projection, self._on_service, labels="=".join(service.MANAGED_BY))
         self.reconciler = Reconciler(self.context, services, self._notify_features)
@@ -92,8 +93,10 @@ class RingController:
 
     def watch(self, resource: str, project: Any, on_change: Any, **options: Any) -> Mapping[str, Any]:
         """Add an informer, and return its cache."""
-        client, options = self.context.client, {"name": resource, "resync": self.context.settings.resync} | options
-        informer = self._new_informer(client, f"/api/v1/{resource}", project, on_change, log=self._log, **options)
+        client, settings = self.context.client, self.context.settings
+        paths = collection_paths("/api/v1", resource, settings.watched())
+        options = {"name": resource, "resync": settings.resync, "new_informer": self._new_informer, **options}
+        informer: ScopedInformer[Any] = ScopedInformer(client, paths, project, on_change, log=self._log, **options)
         self._informers.append(informer)
         return informer.store
 
@@ -126,6 +129,10 @@ class RingController:
 
     def unsynced_watches(self) -> list[str]:
         return [i.name for i in self._informers if not i.synced]
+
+    def has_read(self, ring: Ring) -> bool:
+        """Return whether the caches have a ring's namespace. They can lack one whose permissions are missing."""
+        return not any(informer.lacks(ring.namespace) for informer in self._informers)
 
     def on_started_leading(self) -> None:
         self._on_lease_moved(is_active=True)
@@ -173,8 +180,8 @@ class RingController:
         for feature in self.features:
             feature.on_pod(old, new, rings)
 
-    def _on_pods_relisted(self, listed_at: float) -> None:
-        for written in self._index.expire_writes(listed_at):
+    def _on_pods_relisted(self, namespace: str, listed_at: float) -> None:
+        for written in self._index.expire_writes(listed_at, namespace):
             self._on_pod(written, self._pods.get(f"{written.namespace}/{written.name}"))
 
     def _on_service(self, old: dict[str, Any] | None, new: dict[str, Any] | None) -> None:
@@ -195,7 +202,9 @@ class RingController:
     def process(self, ring: Ring) -> None:
         """Reconcile a ring that a worker has taken from the queue."""
         try:
-            if self._leading.is_set():
+            if not self.has_read(ring):
+                self.queue.retry(ring)
+            elif self._leading.is_set():
                 self._reconcile(ring)
             else:
                 self._stand_by(ring)

@@ -63,13 +63,14 @@ class PodIndex:
                 self._newer_than_watch[pod.uid] = time.monotonic()
                 self._put(pod)
 
-    def expire_writes(self, listed_at: float) -> list[RingPod]:
-        """Let `put` replace the responses to writes from before a list, and return their pods.
+    def expire_writes(self, listed_at: float, namespace: str = "") -> list[RingPod]:
+        """Let `put` replace the responses to writes from before a list of one namespace or all. Return their pods.
 
         A restore of etcd may have undone these writes, and their versions would then hide all later changes.
         """
         with self._lock:
-            uids = [uid for uid, written_at in self._newer_than_watch.items() if written_at < listed_at]
+            older = (uid for uid, written_at in self._newer_than_watch.items() if written_at < listed_at)
+            uids = [uid for uid in older if namespace in ("", self._pods[uid].namespace)]
             for uid in uids:
                 del self._newer_than_watch[uid]
             return [self._pods[uid] for uid in uids]

@@ -5,11 +5,14 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from webhook.common.names.rings import shared_rings
-from webhook.common.runtime.settings import SettingError, setting
+from webhook.common.runtime.settings import SettingError, namespace_list, setting
 
 
 @dataclass(frozen=True, slots=True)
 class CoreSettings:
+    watch_namespaces: str = setting(
+        "", "Namespaces to which the controller is limited, separated by commas. Default: all namespaces."
+    )
     shared_rings: str = setting(
         "",
         "Rings that pods in other namespaces may join, as a comma-separated list of name.namespace. To admit only some "
@@ -38,12 +41,18 @@ class CoreSettings:
     )
     workers: int = setting(16, "Maximum number of concurrent writes to the pods of one ring.")
 
+    def watched(self) -> frozenset[str]:
+        """Return the namespaces to which the controller is limited, or none without a limit. Raises SettingError."""
+        return namespace_list(self.watch_namespaces, "--watch-namespaces")
+
     def shared(self) -> frozenset[str]:
-        """Return the shared rings. Raises SettingError."""
+        """Return the shared rings, without those whose own namespace is not watched. Raises SettingError."""
         try:
-            return shared_rings(self.shared_rings)
+            rings = shared_rings(self.shared_rings)
         except ValueError as error:
             raise SettingError(f"--shared-rings: {error}") from None
+        watched = self.watched()
+        return frozenset(ring for ring in rings if not watched or ring.partition(":")[0].partition(".")[2] in watched)
 
     def adopted(self) -> frozenset[str]:
         """Return the names of the rings whose keys may be read."""

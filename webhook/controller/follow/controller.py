@@ -16,7 +16,7 @@ from functools import partial
 from webhook.common.findings.event_reasons import EventReason
 from webhook.common.findings.writes import FOLLOW_CONTROLLER, Write
 from webhook.common.kube.errors import ApiError
-from webhook.common.kube.informer import Informer
+from webhook.common.kube.scope import ScopedInformer, collection_paths
 from webhook.common.runtime.log import format_stack
 from webhook.common.runtime.loop import Loop
 from webhook.controller.follow.channels import ChannelCache
@@ -91,10 +91,10 @@ class FollowController:
         self._images = ImageCache(self._interval, self._query_loop.wake, request_build)
         self._events = context.recorder(FOLLOW_CONTROLLER)
         self._refusals = Refusals(self._events)
-        self._informers = [
-            Informer(
+        self._informers: list[ScopedInformer[Workload]] = [
+            ScopedInformer(
                 client,
-                f"/apis/apps/v1/{kind.lower()}s",
+                collection_paths("/apis/apps/v1", f"{kind.lower()}s", settings.watched()),
                 partial(parse_workload, kind=kind),
                 lambda _old, _new: self._reconcile_loop.wake(),
                 name=f"{kind.lower()}s",

@@ -29,7 +29,9 @@ class Leaders(Feature):
         rounds.listeners.append(self._on_round)
         rounds.loop.read_records = self.records.stored
         rounds.loop.cluster = Cluster(
-            is_current=partial(match_api_server, context.client, context.log, shared),
+            is_current=partial(
+                match_api_server, context.client, context.log, shared, watched=context.settings.watched()
+            ),
             read_claim=partial(read_claim, context.client, context.log),
             service_created=services.created_at,
             store_record=self.records.store,

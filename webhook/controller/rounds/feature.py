@@ -44,6 +44,7 @@ class Rounds(Feature):
             on_round=self.on_round,
             log=context.log,
             can_probe=self._tokens.are_loaded,
+            has_read=core.has_read,
             lease_is_vacant=context.lease_is_vacant,
             handover_delay=context.settings.handover_delay,
             new_workers=new_workers,

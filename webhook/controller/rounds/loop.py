@@ -53,6 +53,7 @@ class RoundLoop:
     cluster: Cluster = field(default_factory=Cluster)
     read_records: Callable[[Ring], str] = lambda _: ""
     can_probe: Callable[[Ring, Sequence[RingPod]], bool] = lambda _ring, _pods: True
+    has_read: Callable[[Ring], bool] = lambda _: True
     find_service: FindService = lambda _namespace, _name: None
     lease_is_vacant: Callable[[], bool] = lambda: False
     handover_delay: float = HANDOVER_DELAY
@@ -96,6 +97,9 @@ class RoundLoop:
 
     def _run_if_needed(self, ring: Ring) -> None:
         pods, standby = self.list_pods(ring), not self.allowed()
+        if not self.has_read(ring):
+            self._queue.add_after(ring, _QUICK_SWEEP_SECONDS)
+            return
         if not self.can_probe(ring, pods):
             return
         has_leaders = any(pod.has_leader_topology for pod in pods)

@@ -16,15 +16,18 @@ from webhook.common.findings.links import DOCS_URL
 from webhook.common.findings.model import Severity
 from webhook.common.objects.raw import mapping, sequence
 from webhook.common.runtime.build import commit, version_text
-from webhook.common.text import pluralize, truncate
+from webhook.common.text import join_clauses, join_names, pluralize, truncate
 from webhook.diagnosis.check.dry_run import DryRunOutcome
 from webhook.diagnosis.check.framework import CheckResult, check, failed, note, passed
 from webhook.diagnosis.check.snapshot import ClusterSnapshot, Permission
-from webhook.diagnosis.explain.entries import LABEL
+from webhook.diagnosis.explain.entries import LABEL, watched_namespaces
 from webhook.diagnosis.explain.installed import arguments, pod_spec, policy_source, version_of
 from webhook.diagnosis.explain.matching import ApiRequest, rules_match
 from webhook.diagnosis.explain.resources import POD
-from webhook.diagnosis.queries import list_objects
+from webhook.diagnosis.queries import labeled_namespaces, list_objects
+from webhook.diagnosis.status.unwatched import unwatched_findings
+from webhook.rings.core.pod_parser import ring_pod
+from webhook.rings.core.pods import SELECTOR
 
 ADMISSION_GROUP = "admissionregistration.k8s.io"
 
@@ -185,6 +188,18 @@ def policy(snapshot: ClusterSnapshot) -> CheckResult:
     return passed(f"{location}: {rules}, generation {parsed.generation}")
 
 
+@check(CheckCode.NAMESPACES)
+def namespaces(snapshot: ClusterSnapshot) -> CheckResult:
+    watched = watched_namespaces(snapshot.entries)
+    if not watched:
+        return passed("the installation is not limited to a list of namespaces")
+    pods = map(ring_pod, list_objects(snapshot.client, "/api/v1/pods", SELECTOR))
+    shared = snapshot.context_without_policy.settings.shared_rings or ()
+    if findings := list(unwatched_findings(watched, pods, labeled_namespaces(snapshot.client), shared)):
+        return failed(join_clauses([finding.message for finding in findings]))
+    return passed(f"it watches {join_names(sorted(watched))}, and no other namespace uses it")
+
+
 @check(CheckCode.CALL)
 def call(snapshot: ClusterSnapshot) -> CheckResult:
     dry_run = snapshot.dry_run
@@ -228,6 +243,7 @@ CHECKS = (
     ca_bundle,
     admission_policies,
     policy,
+    namespaces,
     call,
     versions,
 )

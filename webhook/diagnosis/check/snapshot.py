@@ -17,12 +17,11 @@ from webhook.common.runtime.build import is_same_build
 from webhook.diagnosis.certificates import CertificateReport, examine_certificates
 from webhook.diagnosis.check.dry_run import DryRunResult, create_test_pod
 from webhook.diagnosis.explain import installed
-from webhook.diagnosis.explain.entries import KINDS, LABEL, WebhookEntry, webhook_entries
+from webhook.diagnosis.explain.entries import KINDS, LABEL, WebhookEntry, watched_namespaces, webhook_entries
 from webhook.diagnosis.explain.explanation import compare_with_new_injection
 from webhook.diagnosis.explain.installation_context import DEFAULT_INSTALLATION, InstallationContext
 from webhook.diagnosis.explain.resources import DEPLOYMENT
-from webhook.diagnosis.queries import list_objects, read_namespace
-from webhook.inject.decide import INJECTION_LABEL
+from webhook.diagnosis.queries import labeled_namespaces, list_objects, read_namespace
 from webhook.inject.namespaces import Namespace
 
 _DEFAULT_NAMESPACE = "habitat-webhook"
@@ -153,15 +152,10 @@ class ClusterSnapshot:
         """The namespace in which the test pod is created."""
         if self._test_namespace:
             return self._test_namespace
-        pages = self.client.list(
-            "/api/v1/namespaces",
-            labels=f"{INJECTION_LABEL}=enabled",
-            fields="status.phase=Active",  # a terminating namespace rejects all pods
-            limit=1,
-            metadata_only=True,
-        )
-        namespaces, _ = none_on_status(lambda: next(pages), 403) or ([], "")
-        return str(namespaces[0]["metadata"]["name"]) if namespaces else "default"
+        watched = none_on_status(lambda: watched_namespaces(self.entries), 403)
+        labeled = none_on_status(lambda: labeled_namespaces(self.client), 403) or []
+        candidates = [name for name in labeled if not watched or name in watched]
+        return next(iter(candidates or sorted(watched or ())), "default")
 
     def is_allowed(self, permission: Permission) -> bool:
         """Return whether the user has a permission, as `kubectl auth can-i` would."""

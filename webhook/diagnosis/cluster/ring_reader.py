@@ -12,6 +12,7 @@ from itertools import islice
 from pathlib import Path
 from typing import Any, TypeVar
 
+from webhook.common.findings.model import Finding
 from webhook.common.kube.client import Client
 from webhook.common.kube.errors import ApiError, none_on_status
 from webhook.common.kube.paths import path_to
@@ -26,8 +27,9 @@ from webhook.diagnosis.channels import FollowerStatus
 from webhook.diagnosis.cluster.connection import api_errors, connect
 from webhook.diagnosis.cluster.pod_logs import MAX_LOGS, ObservedPod, PodLogs
 from webhook.diagnosis.cluster.refusals import NO_REFUSALS, read_refusals
+from webhook.diagnosis.explain import entries
 from webhook.diagnosis.explain.resources import BY_KIND
-from webhook.diagnosis.queries import collection_path, list_objects, read_namespace, server_time
+from webhook.diagnosis.queries import collection_path, labeled_namespaces, list_objects, read_namespace, server_time
 from webhook.diagnosis.status import leader_services
 from webhook.diagnosis.status.causes import UnreadyReason
 from webhook.diagnosis.status.examine import build_report, managed_keys, rings_with_unknown_peers
@@ -42,6 +44,7 @@ from webhook.diagnosis.status.reported import flagged_pods
 from webhook.diagnosis.status.safeguards import read_safeguards
 from webhook.diagnosis.status.services import BindTarget, Budgets, Evidence
 from webhook.diagnosis.status.startup import BLOCKED_GRACE_SECONDS, unready_container
+from webhook.diagnosis.status.unwatched import unwatched_findings
 from webhook.diagnosis.status.update_strategy import Strategies, UpdateStrategy, has_strategy, successors
 from webhook.diagnosis.variables import ABSENT, Values, read_values
 from webhook.inject.membership import RING_LABEL
@@ -120,12 +123,25 @@ class RingReader:
         evidence = replace(self._gather_evidence(objects), refused_writes=refusals.writes)
         report = build_report(pods, objects.services, secrets, scope, evidence)
         labels = {full_name(pod.member): pod.safeguards.labels for pod in objects.pods if pod.safeguards}
+        failed_creates = failed_create_findings(refusals.creates, pods, evidence.now)
         return replace(
             report,
             rings=tuple(with_policy_names(ring, labels, self._network_policies) for ring in report.rings),
-            workload_findings=(*failed_create_findings(refusals.creates, pods, evidence.now), *refusals.followers),
+            workload_findings=(*self._unwatched(pods), *failed_creates, *refusals.followers),
             refusals_unchecked=refusals.unchecked,
         )
+
+    def _unwatched(self, pods: Iterable[RingPod]) -> Iterator[Finding]:
+        """Report the namespaces that watchNamespaces leaves out, if the user may list webhook configurations."""
+        if watched := self._cached("watched", self._read_watched, None):
+            labeled: list[str] = self._cached("labeled", partial(labeled_namespaces, self.client), [])
+            shared = () if self.scope.namespace else self.scope.shared_rings or ()
+            yield from unwatched_findings(watched, pods, filter(self.scope.includes, labeled), shared)
+
+    def _read_watched(self) -> frozenset[str] | None:
+        kind = "MutatingWebhookConfiguration"
+        listed = list_objects(self.client, entries.KINDS[kind], entries.LABEL)
+        return entries.watched_namespaces(entries.webhook_entries(raw | {"kind": kind} for raw in listed))
 
     def _gather_evidence(self, objects: RingObjects) -> Evidence:
         now, pods = self.now, [pod.member for pod in objects.pods]

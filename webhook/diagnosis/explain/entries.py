@@ -6,7 +6,8 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from webhook.common.objects.raw import mapping, sequence
+from webhook.common.names.keys import PREFIX
+from webhook.common.objects.raw import annotations_of, mapping, sequence, string
 from webhook.common.objects.selectors import Selector, parse_selector
 from webhook.inject.annotations.shape import ListOf, MapOf, ObjectOf
 
@@ -19,6 +20,7 @@ KINDS = {
 }
 """The API path of each kind of webhook configuration. The API server calls mutating webhooks first."""
 
+_WATCH_NAMESPACES = f"{PREFIX}watch-namespaces"
 _STRINGS = ListOf(str)
 _EXPRESSION = ObjectOf({"key": str, "operator": str, "values": _STRINGS})
 _SELECTOR = ObjectOf({"matchLabels": MapOf(str), "matchExpressions": ListOf(_EXPRESSION)})
@@ -67,6 +69,7 @@ class WebhookEntry:
     """The webhook's Service as "namespace/name", or its URL."""
 
     has_ca_bundle: bool
+    watch_namespaces: tuple[str, ...] = ()
 
     @property
     def mutating(self) -> bool:
@@ -74,9 +77,10 @@ class WebhookEntry:
         return self.kind.startswith("Mutating")
 
     @property
-    def guards_deletions(self) -> bool:
-        """Whether the entry validates only deletions, so that it has no say about a new pod or workload."""
-        return not self.mutating and [rule.get("operations") for rule in self.rules] == [["DELETE"]]
+    def reviews_new_pods(self) -> bool:
+        """Whether the entry has a say about a new pod or workload, unlike those for deletions and PodTemplates."""
+        scopes = [(rule.get("operations"), rule.get("resources")) for rule in self.rules]
+        return self.mutating or not any(verbs == ["DELETE"] or kinds == ["podtemplates"] for verbs, kinds in scopes)
 
 
 def webhook_entries(configurations: Iterable[Mapping[str, Any]]) -> list[WebhookEntry]:
@@ -88,6 +92,11 @@ def webhook_entries(configurations: Iterable[Mapping[str, Any]]) -> list[Webhook
     ordered = [raw for raw in configurations if raw.get("kind") in KINDS]
     ordered.sort(key=lambda raw: (raw["kind"], str(mapping(raw, "metadata").get("name"))))
     return [_parse_entry(raw, webhook) for raw in ordered for webhook in sequence(raw, "webhooks")]
+
+
+def watched_namespaces(entries: Iterable[WebhookEntry]) -> frozenset[str]:
+    """Return the Helm value watchNamespaces, which is empty without a limit."""
+    return frozenset(name for entry in entries for name in entry.watch_namespaces)
 
 
 def _parse_entry(configuration: Mapping[str, Any], raw: Mapping[str, Any]) -> WebhookEntry:
@@ -107,4 +116,5 @@ def _parse_entry(configuration: Mapping[str, Any], raw: Mapping[str, Any]) -> We
         fails_closed=raw.get("failurePolicy", "Fail") == "Fail",
         service=f"{service['namespace']}/{service['name']}" if service else str(client_config.get("url") or ""),
         has_ca_bundle=bool(client_config.get("caBundle")),
+        watch_namespaces=tuple(string(annotations_of(configuration), _WATCH_NAMESPACES).replace(",", " ").split()),
     )

@@ -12,11 +12,12 @@ from typing import Any, NamedTuple
 
 from webhook.admission.warnings import ReviewedWorkload
 from webhook.common.findings.doctor_codes import DoctorCode, ExplainCode
+from webhook.common.findings.ring_codes import RingCode
 from webhook.common.names.keys import CONFIG_GENERATION, PEERS, SWITCHOVER, SWITCHOVER_REFUSED
 from webhook.common.objects.owners import Workload
 from webhook.common.objects.raw import annotations_of, mapping
 from webhook.diagnosis.before_apply import warnings_at_apply
-from webhook.diagnosis.explain.entries import WebhookEntry
+from webhook.diagnosis.explain.entries import WebhookEntry, watched_namespaces
 from webhook.diagnosis.explain.installation_context import InstallationContext
 from webhook.diagnosis.explain.matching import ApiRequest, Match, Verdict, match_entries
 from webhook.diagnosis.explain.parts import Lines, injected_parts
@@ -64,7 +65,7 @@ class Conclusion(NamedTuple):
 
     result: Result
     code: str
-    """The code of a `Reason` or an `ExplainCode`, or SlippedThrough."""
+    """The code of a `Reason` or of an `ExplainCode`, SlippedThrough, or NamespaceNotWatched."""
 
     message: str
     advice: str
@@ -191,7 +192,7 @@ def explain(
 ) -> Explanation:
     """Explain one workload. `namespace` is None if it could not be read."""
     labels = namespace.labels if namespace else None
-    verdicts = match_entries([entry for entry in entries if not entry.guards_deletions], subject.requests(labels))
+    verdicts = match_entries([entry for entry in entries if entry.reviews_new_pods], subject.requests(labels))
     pod_verdicts = [verdict for verdict in verdicts if verdict.entry.mutating and verdict.request.resource is POD]
     # If the API server does not call the webhook, the namespace's labels say why, even if the webhook ignores them.
     build_context = (
@@ -279,6 +280,13 @@ def _conclude(pod_verdicts: Sequence[Verdict], outcome: Outcome) -> Conclusion:
     if not pod_verdicts:
         message = "There is no webhook entry for pods."
         return Conclusion(Result.LEFT_ALONE, not_asked.code, message, not_asked.advice)
+    watched, namespace = (
+        watched_namespaces(verdict.entry for verdict in pod_verdicts),
+        pod_verdicts[0].request.namespace,
+    )
+    if watched and namespace not in watched:
+        kind, message = RingCode.NAMESPACE_NOT_WATCHED, f"Namespace {namespace} is not in watchNamespaces."
+        return Conclusion(Result.LEFT_ALONE, kind.code, message, kind.advice)
     message = "The API server does not call the webhook, because no entry selects the pod."
     return Conclusion(Result.LEFT_ALONE, not_asked.code, message, "The requirements of each entry are listed below.")
 

@@ -53,6 +53,9 @@ def engine_settings(deployment: Mapping[str, Any]) -> EngineSettings:
         docs_url=setting("docs_url", defaults.docs_url),
         shared_rings=shared,
         ipv6=setting("listen").startswith("["),
+        watch_namespaces=frozenset(setting("watch_namespaces").replace(",", " ").split()),
+        talks_to_supervisors=setting("gossip") != "none",
+        watches_config_maps=setting("ignore_config_maps") != "true",
     )
 
 

@@ -49,6 +49,12 @@ class EngineSettings:
     inherits_security_context: bool = False
     """Whether the injected init container gets the securityContext of the target container, instead of its own."""
 
+    # What the controller of the installation does. These cause warnings about workloads, and change no pod.
+    watch_namespaces: frozenset[str] = frozenset()
+    """The namespaces to which it is limited, or none without a limit."""
+    talks_to_supervisors: bool = True
+    watches_config_maps: bool = True
+
     def __post_init__(self) -> None:
         """Accept the positional arguments of releases without `commit`: `sidecars` fifth, and `shared_rings` sixth."""
         fifth_argument: object = self.commit

@@ -111,7 +111,9 @@ def _workload_lines(description: Description, workload: WorkloadOptions, ports: 
     yield from plan_mounts(workload)
     if workload.storage:
         yield "  volumeClaimTemplates:"
-        yield "    - metadata: {name: data}"
+        yield "    - apiVersion: v1"  # The API server adds both fields, and Argo CD would see a difference.
+        yield "      kind: PersistentVolumeClaim"
+        yield "      metadata: {name: data}"
         yield "      spec:"
         yield "        accessModes: [ReadWriteOnce]"
         yield "        resources:"

@@ -89,7 +89,7 @@ _DEFAULTS: Mapping[str, Mapping[str, Any]] = {
     "readinessProbe": {"successThreshold": 1},
     "configMap": {"defaultMode": 0o644},
     "secret": {"defaultMode": 0o644},
-    "volumeClaimTemplates": {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "status": {"phase": "Pending"}},
+    "volumeClaimTemplates": {"status": {"phase": "Pending"}},
 }
 """What the API server fills in, by the key of the object or list that has it (kubernetes/kubernetes, `defaults.go` in
 pkg/apis/apps/v1 and pkg/apis/core/v1). A default that is missing here only makes a manifest longer."""

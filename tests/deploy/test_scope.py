@@ -1,0 +1,58 @@
+"""The chart grants only what its features need, and only in the namespaces that it watches."""
+
+from __future__ import annotations
+
+import pytest
+
+from testbed.installation import permissions_page
+from testbed.installation.chart import CONTROLLER, NAMESPACE, SERVE, HelmError, command_line, container, template
+from testbed.installation.manifests import DEPLOY, parse
+from testbed.installation.permissions_page import EVERYTHING, TEAM, rules
+from webhook.common.objects.selectors import parse_selector
+from webhook.diagnosis.explain.entries import watched_namespaces, webhook_entries
+
+pytestmark = pytest.mark.usefixtures("programs")
+
+
+def test_page_of_permissions_is_current() -> None:
+    assert permissions_page.PAGE.read_text() == permissions_page.page(), (
+        "permissions.md is stale: run make install-yaml"
+    )
+
+
+def test_limited_installation_with_every_feature_has_no_access_to_other_namespaces() -> None:
+    granted = rules(template(*EVERYTHING))
+    assert {rule.namespace for rule in granted} == {"", TEAM, NAMESPACE}
+    everywhere = {resource for rule in granted if not rule.namespace for resource in rule.resources}
+    assert everywhere == {"namespaces", "mutatingwebhookconfigurations", "validatingwebhookconfigurations"}
+
+
+def test_limited_installation_is_called_for_no_other_namespace() -> None:
+    webhooks = [webhook for document in parse(template(*EVERYTHING)) for webhook in document.get("webhooks", ())]
+
+    def called(name: str) -> set[str]:
+        labels = [{"kubernetes.io/metadata.name": name} | more for more in ({}, {"habitat.sh/injection": "enabled"})]
+        return {w["name"] for w in webhooks if any(map(parse_selector(w["namespaceSelector"]).matches, labels))}
+
+    assert (called(TEAM), called("other")) == ({webhook["name"] for webhook in webhooks}, set())
+    assert watched_namespaces(webhook_entries(parse(template(*EVERYTHING)))) == {TEAM}
+
+
+def test_core_reads_only_pods_and_services_of_a_team() -> None:
+    rendered = template(f"--values={DEPLOY}/examples/values/core.yaml", f"--set=watchNamespaces={{{TEAM}}}")
+    granted = {(rule.account, *rule.resources): rule.verbs for rule in rules(rendered) if rule.namespace == TEAM}
+    assert granted == {
+        ("controller", "pods"): ("list", "watch", "patch"),
+        ("controller", "services"): ("list", "watch", "create", "update", "delete"),
+        ("controller", "secrets"): ("create",),
+        ("controller", "events"): ("create", "patch"),
+    }
+    for role in (SERVE, CONTROLLER):
+        flags = set(command_line(container(parse(rendered), role)))
+        assert flags >= {"--gossip=none", "--ignore-config-maps", f"--watch-namespaces={TEAM}"}
+
+
+def test_chart_is_not_installed_in_kube_system_and_has_no_quota_if_it_is_already_there() -> None:
+    with pytest.raises(HelmError, match="belongs to Kubernetes"):
+        template(namespace="kube-system")
+    assert "kind: ResourceQuota" not in template("--is-upgrade", namespace="kube-system")
