@@ -79,7 +79,7 @@ They refuse every write of our roles except [those that the product needs](../se
 `trivy config` 0.70 reads only RBAC, and not the admission policies that restrict it. It reports these findings for the default
 values. With `watchNamespaces` and `certificates.mode=certManager`, none of them is CRITICAL.
 
-| finding | about | answer | removed by |
+| finding | about | answer | Trivy stops reporting it with |
 |---|---|---|---|
 | KSV-0041, CRITICAL | `create` on Secrets | The policy admits only ring keys and gateway tokens, by their names, labels, and contents. It allows no read. | `watchNamespaces` |
 | KSV-0041, CRITICAL | `get` on Secrets | It names only the keys of the rings in `rings.adoptKeys`. | `rings.adoptKeys=[]`, or `watchNamespaces` |

@@ -67,7 +67,7 @@ from testbed.services import (
     web,
 )
 from testbed.services.connection import connected, require_tools
-from testbed.services.installation import limits, permissions, repairs
+from testbed.services.installation import limits, permissions, readme, repairs
 from testbed.services.packages import (
     GREETER,
     HTTP_PORT,
@@ -99,7 +99,7 @@ MODULES += (config_sources, config_from_env)
 MODULES += (bind_restarts, bind_edits, saved_state, restores)
 MODULES += (peerless, releases)
 MODULES += (rejections, apiserver_outage, hardening, neighbors)
-MODULES += (limits, permissions, repairs)
+MODULES += (readme, limits, permissions, repairs)
 SCENARIOS = [scenario for module in MODULES for scenario in module.SCENARIOS]
 ERRORS = (
     NodeError,

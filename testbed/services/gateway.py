@@ -206,7 +206,7 @@ def _procedures(run: Run) -> None:
         _judge_procedure(run, group, result)
     if run.options.selects("gateway/rollback"):
         group.fill()
-        _follow(run, "upgrade-uninstall.md", "Remove the token before a rollback")
+        _follow(run, "../CHANGELOG.md", "Remove the token before a rollback")
         result = Result("gateway/rollback")
         result.require(not any(map(gateway_token, group.pods())), "a pod still has the token")
         run.cleanup.callback(run.product.roll_back, run.product.revision())

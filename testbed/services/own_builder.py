@@ -49,14 +49,14 @@ def _redis(address: str, password: str, lines: list[str]) -> list[str]:
 
 
 def _readme(run: Run, builder: FakeDepot, tls: CertificateFiles, home: Path) -> Result:
-    """Run the README's lines for Redis, with nothing changed but the registry and the namespace."""
+    """Run the lines of docs/leaders.md for Redis, with nothing changed but the registry and the namespace."""
     shutil.copytree(tls.directory, home / _CA_FOLDER.lstrip("/"), ignore=shutil.ignore_patterns("tls.*", "*.key"))
     variables = dict.fromkeys(("HOME", "FS_ROOT", "XDG_CACHE_HOME"), str(home))
     product = dataclasses.replace(run.product, builder=builder, variables=variables)
     names = {"registry.example.com": f"{product.registry.host}/{run.namespace}", "shop": run.namespace}
     image, new = (
         [names.get(word, word) for word in shlex.split(line.partition("|")[0])[1:]]
-        for section in commands("../README.md").values()
+        for section in commands("leaders.md").values()
         for line in section
         if "core/redis" in line
     )

@@ -182,7 +182,7 @@ def test_redis_group_replicates_and_refuses_writes_when_cut_off(name: str) -> No
 
 
 def test_sources_include_the_readme_and_the_quick_start() -> None:
-    assert {"README.md-0", "README.md-1", "quick-start.md-0"} <= SOURCES.keys()
+    assert {"README.md-0", "leaders.md-0", "quick-start.md-0"} <= SOURCES.keys()
 
 
 @pytest.mark.parametrize(
@@ -196,7 +196,7 @@ def test_sources_include_the_readme_and_the_quick_start() -> None:
     ids=["member", "client", "controller", "stranger"],
 )
 def test_network_policy_admits_what_each_pod_needs(namespace: str, labels: dict | None, ports: set[int]) -> None:
-    [text] = re.findall(
+    text, _egress = re.findall(
         r"^apiVersion: networking.*?(?=^```)", (DOCS / "rings.md").read_text(), re.MULTILINE | re.DOTALL
     )
     if labels is None:

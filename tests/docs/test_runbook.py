@@ -23,6 +23,7 @@ COMMANDS = commands("runbook.md")
 PAGES = (
     *("runbook.md", "quick-start.md", "install.md", "upgrade-uninstall.md"),
     *("rings.md", "leaders.md", "move-from-vms-or-compose.md"),
+    *("../README.md", "what-is-injected.md", "configuration.md", "security.md"),
 )
 DOCUMENTED_COMMANDS = {
     line: None
