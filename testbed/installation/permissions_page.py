@@ -70,7 +70,7 @@ part, [the core](../install.md#install-only-the-core) needs it. [Security](../se
 
 ## Admission policies
 
-They refuse every write of our roles except [those that the product needs](../security.md#what-the-controller-may-change).
+For the resources that they name, they refuse every write of our roles except [those that the product needs](../security.md#what-the-controller-may-change).
 
 {policies}
 

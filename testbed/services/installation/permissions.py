@@ -48,7 +48,7 @@ def _review_unknown_namespace(run: Run) -> None:
     address = run.product.cluster.get("service", "habitat-webhook", "-n", NAMESPACE)["spec"]["clusterIP"]
     context = ssl.create_default_context()
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
-    body = json.dumps(reviews.review(reviews.pod({"habitat.sh/service": "web"}), namespace="not-cached"))
+    body = json.dumps(reviews.review(reviews.pod({"habitat.sh/service": "web"}), namespace="not-cached", dryRun=True))
     with contextlib.closing(http.client.HTTPSConnection(address, timeout=10, context=context)) as connection:
         connection.request("POST", "/mutate", body, {"Content-Type": "application/json"})
         connection.getresponse().read()

@@ -9,20 +9,25 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from webhook.rings.gossip.reported import Position
+from webhook.rings.observation.client import ProbeError
 
 RETENTION_SECONDS = 3.0
 
 
 @dataclass(slots=True)
 class LastPosition:
-    """The last position of a package that vouches for fencing. In other groups, only a current one is safe."""
+    """The last position of a member. A synchronous group without fencing can rely only on a current one."""
 
     _position: Position | None = None
     _seen_at: float = 0.0
 
-    def update(self, reported: Position | None, now: float) -> Position | None:
-        """Record what a Supervisor reports, and return the position that counts."""
-        if reported:
-            self._position, self._seen_at = reported if reported.fencing else None, now
+    def update(self, reported: Position | ProbeError | None, now: float) -> Position | None:
+        """Record what a Supervisor reports, and return the position that counts.
+
+        That of an asynchronous service only ranks its copy, so it still counts after a request that has failed.
+        """
+        if isinstance(reported, Position):
+            self._position, self._seen_at = reported, now
             return reported
-        return self._position if now - self._seen_at <= RETENTION_SECONDS else None
+        last = self._position if now - self._seen_at <= RETENTION_SECONDS else None
+        return last if last and (last.fencing if reported is None else not last.synchronous) else None

@@ -186,7 +186,6 @@ class SupervisorRegistry:
         return {
             pod.uid: self._containers[pod.uid].position.update(response, now)
             for pod, response in zip(groups, responses, strict=True)
-            if not isinstance(response, ProbeError)
         }
 
     def fetch_states(self, pods: Collection[RingPod]) -> dict[str, ReportedState | ProbeError]:
