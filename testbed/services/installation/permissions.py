@@ -58,7 +58,7 @@ def _damage(run: Run, other: Workload, number: int) -> None:
     """Cause repairs and their Events. An Event is patched when it is repeated."""
     installation = Installation(run.product.cluster, 0.0)
     other.kubectl("delete", "secret", "habitat-ring-default-key", "--ignore-not-found")
-    other.kubectl("patch", "service", "habitat-ring-default", "-p", '{"spec": {"publishNotReadyAddresses": false}}')
+    other.kubectl("patch", "service", "habitat-ring-default", "-p", '{"spec": {"selector": {"damaged": "true"}}}')
     remove = '[{"op": "replace", "path": "/webhooks/0/clientConfig/caBundle", "value": ""}]'
     installation.kubectl("patch", "validatingwebhookconfiguration/habitat-webhook", "--type=json", "-p", remove)
     policy = {"data": {"policy.yaml": "rules: []" if number % 2 else "rules: invalid"}}
