@@ -42,7 +42,7 @@ def test_controller_labels_followers_and_writes_its_events(start: Start) -> None
 
 def test_exception_in_the_controller_ends_the_run(start: Start, monkeypatch: pytest.MonkeyPatch) -> None:
     cluster = start()
-    monkeypatch.delattr(RoundRunner, "heal")
+    monkeypatch.delattr(RoundRunner, "run")
     with pytest.raises(RuntimeError, match="ring not healed"):
         cluster.run(10)
 

@@ -140,7 +140,7 @@ class DisruptedCluster(Cluster):
             self.server.store(
                 "leases", key, lease | {"spec": lease["spec"] | {"holderIdentity": new.election.identity}}
             )
-            old.rings.on_started_leading()  # This queues every ring.
+            old.rings.core.on_started_leading()  # This queues every ring.
 
     def relist(self, behind: float) -> None:
         """Make the informer lose its watch, and list from a replica that is `behind` seconds stale."""
