@@ -106,11 +106,11 @@ def test_key_that_another_webhook_sets_in_each_update_can_be_allowed(cluster: Cl
     with with_confinement(cluster, RIGHTS, CONFINEMENT_WITH_ALLOWED_KEYS) as confined:
         pod = confined.create_pod(namespace_path)
         for path in (ANNOTATION, LABEL):
-            assert (
-                confined.request("PATCH", pod, add(LEADER, "true") + add(path.format("example.com~1touched"), "1"))
-                == PASSED
-            )
+            touched = add(path.format("example.com~1touched"), "1")
+            assert confined.request("PATCH", pod, add(PEERS, "10.0.0.1") + touched) == PASSED
             assert "controller.allowedMetadataKeys" in confined.refused("PATCH", pod, add(path.format("other"), "1"))
+        # This render also has rings.gossip=none, with which the controller chooses no leaders.
+        assert "may only remove the labels" in confined.refused("PATCH", pod, add(LEADER, "true"))
 
 
 OWNER = {"apiVersion": "v1", "kind": "Pod", "name": "x", "uid": "u"}

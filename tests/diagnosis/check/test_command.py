@@ -142,7 +142,7 @@ def test_check_notes_what_missing_permissions_leave_unchecked(installation: Inst
         restricted = installation.cluster.kubeconfig_for(namespace, "default")
         result = installation.check("--try-in", namespace, kubeconfig=restricted)
         assert result.exit_code == 0, result.stdout
-        assert "No test pod reached the webhook: 10 notes" in result.stdout
+        assert "No test pod reached the webhook: 11 notes" in result.stdout
         assert f"create pods in {namespace}" in result.stdout
         assert "webhooks: not checked, because you lack permission: " in result.stdout
         assert "refused before it reached the webhook" in result.stdout
