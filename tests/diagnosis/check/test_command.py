@@ -158,7 +158,7 @@ def test_check_notes_what_missing_permissions_leave_unchecked(installation: Inst
             *create, "rolebinding", "pods", "--role=pods", f"--serviceaccount={namespace}:default"
         )
         assert (
-            "habitat-webhook works: 9 notes" in installation.check("--try-in", namespace, kubeconfig=restricted).stdout
+            "habitat-webhook works: 10 notes" in installation.check("--try-in", namespace, kubeconfig=restricted).stdout
         )
 
 
