@@ -133,6 +133,11 @@ def test_silent_leader_that_keeps_most_of_its_voters_blocks_a_majority_of_newer_
     assert [has_majority(*THREE, *cut_off, voters=voters) for voters in (3, 5)] == [False, True]
 
 
+def test_silent_leader_needs_no_votes_of_followers_that_were_replaced_since() -> None:
+    replaced = (new(number, view(2, 3), age=20) for number in (2, 3))
+    assert not has_majority(*replaced, silent(1, 25, **FAR))
+
+
 def test_copies_in_sync_stand_in_for_an_unknown_number_of_voters() -> None:
     assert has_majority(*FOLLOWERS, silent(1, 5, **FAR), voters=0)
 

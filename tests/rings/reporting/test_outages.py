@@ -27,6 +27,7 @@ REPLICAS = Record(leader=COPY, in_sync=(COPY,), followers=Followers.REPLICAS)
 PASSIVE, SYNCHRONOUS = replace(REPLICAS, followers=Followers.PASSIVE), replace(REPLICAS, synchronous=True)
 FENCING = replace(SYNCHRONOUS, in_sync=(replace(COPY, fencing=True),))
 NEVER_FOLLOWED = replace(FENCING, followers=Followers.UNKNOWN)
+LAGGING = replace(SYNCHRONOUS, behind=(replace(COPY, since=NOW),))
 SCALED_DOWN = replace(FENCING, behind=(replace(COPY, since=NOW),))
 
 
@@ -66,6 +67,8 @@ OUTAGES = {
     "the leader of standbys is deleted": (PASSIVE, [STANDBY, PENDING], 60, "NoReadyPod"),
     "a standby takes over": (replace(PASSIVE, leader=replace(COPY, since=NOW)), [STANDBY | LEADS], 60, "NoReadyPod"),
     "no follower confirms": (SYNCHRONOUS, [LEADS, PENDING], 60, "NoFollower"),
+    "no follower has copied a forced leader": (SYNCHRONOUS, [LEADS, FAILED], 40, "NoFollower"),
+    "the follower starts again": (LAGGING, [LEADS, RESTARTED], 40, "NoFollower"),
     "all followers have lost their stream": (FENCING, [LEADS, FAILED, FAILED], 40, "NoFollower"),
     "a new follower does not hide it": (SCALED_DOWN, [LEADS, PENDING | {"created": NOW + 50}], 60, "NoFollower"),
     "scaled to one pod": (SCALED_DOWN, [LEADS], 60, "NoFollower"),
@@ -81,7 +84,7 @@ QUIET = {
     "standbys": (PASSIVE, [LEADS, STANDBY, STANDBY]),
     "a handover": (REPLICAS, [READY, FAILED]),
     "asynchronous followers": (REPLICAS, [LEADS, PENDING]),
-    "a follower that lags": (SYNCHRONOUS, [LEADS, FAILED]),
+    "a follower that lags": (LAGGING, [LEADS, FAILED]),
     "a follower that lags, and streams": (replace(FENCING, in_sync=FENCING.in_sync * 2), [LEADS, FAILED, FAILED]),
     "a follower that has just caught up": (FENCING, [LEADS, READY, FAILED]),
     "one asynchronous pod": (REPLICAS, [LEADS]),

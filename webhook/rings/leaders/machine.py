@@ -22,7 +22,6 @@ from webhook.rings.leaders.effects import holds, phases, roles, waiting
 from webhook.rings.leaders.evidence.group import Group
 from webhook.rings.leaders.record import NO_RECORD, Obstacle, Phase
 from webhook.rings.leaders.state import Decision, GroupState, Prerequisite
-from webhook.rings.leaders.switchover import Refusal
 from webhook.rings.messages import MessageKind
 
 _ACTIONS = {
@@ -53,7 +52,7 @@ def decide(group: Group, before: GroupState, handover_delay: float = timings.HAN
         rules.data_loss_notice(group, before.record, record),
         waiting.notice(group, before.record, record),
     )
-    return replace(decision, notices=tuple(filter(None, notices))) if any(notices) else decision
+    return replace(decision, notices=tuple(filter(None, notices)))
 
 
 def _control(group: Group, state: GroupState, handover_delay: float) -> Decision:
@@ -131,5 +130,4 @@ def _without_departures(decision: Decision) -> Decision:
 
 def _act(group: Group, state: GroupState) -> Decision:
     decision = _ACTIONS[state.record.phase](group, state)
-    refusals: dict[str, Refusal] = handover.refusals(group, state)
-    return replace(decision, refusals=refusals) if refusals else decision
+    return replace(decision, refusals=handover.refusals(group, state))

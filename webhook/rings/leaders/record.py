@@ -177,7 +177,7 @@ class Record:
     phase: Phase = Phase.STARTING
     obstacle: Obstacle = Obstacle.NONE
     changing_since: float = 0.0
-    """Since when the group has been handing over, or has had no leader in its Service. Only reports read it."""
+    """Since when the group has been handing over, or has had no leader that can serve. Only reports read it."""
     data_lost_at: float = 0.0
     """When the group last continued without its latest data, or 0 if it never has."""
     unverified_at: float = 0.0
@@ -201,6 +201,11 @@ class Record:
     def fencing(self) -> bool:
         """Whether all copies in sync have vouched for fencing by followers."""
         return self.synchronous and bool(self.in_sync) and all(copy.fencing for copy in self.in_sync)
+
+    @property
+    def lacks_follower(self) -> bool:
+        """Whether the leader needs a follower for each write, and has lost the last one that was in sync."""
+        return self.synchronous and len(self.in_sync) == 1 and self.followers is Followers.REPLICAS
 
     @property
     def awaits_backup(self) -> bool:

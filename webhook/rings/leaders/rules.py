@@ -59,7 +59,7 @@ def rules_out_another_majority(group: Group, record: Record, successor: Member) 
     together = {m for m in running if m.supervisor and successor.sees(m)}
     apart = [m for m in running if m not in together and not _is_joining(group, record, m)]
     leader = group.running(record.leader)
-    if leader and leader.unreachable_since is not None and _may_keep_its_quorum(group, record, leader, apart):
+    if leader and (since := leader.unreachable_since) is not None and _may_keep_its_quorum(group, record, since, apart):
         return False
     wins_tie = len(together) == len(apart) and all(m.is_lost(group.now) for m in apart if m.may_run)
     return len(together) > len(apart) or wins_tie
@@ -82,12 +82,14 @@ def _is_joining(group: Group, record: Record, member: Member) -> bool:
     return is_new and not is_cut_off and member is not group.running(record.leader)
 
 
-def _may_keep_its_quorum(group: Group, record: Record, leader: Member, apart: Sequence[Member]) -> bool:
+def _may_keep_its_quorum(group: Group, record: Record, silent_since: float, apart: Sequence[Member]) -> bool:
     """Return whether an unreachable leader may never step down, because it misses less than half of its voters.
 
     It has never heard of containers that have started since it last answered, and does not know that a pod on its side
     was deleted. A member that is back from the same cut has kept up its quorum, unless it was told to hand over.
+    A voter whose pod is gone may have announced its departure, which lowers that quorum.
     """
+    leader = group.running_leader(record)
     is_notified = record.phase is Phase.HANDING_OVER
     its_side = [
         member
@@ -97,7 +99,8 @@ def _may_keep_its_quorum(group: Group, record: Record, leader: Member, apart: Se
         or (member.reaches(leader) and not is_notified)
     ]
     may_serve = leader in apart and not is_fenced(group, record, leader)
-    return may_serve and 2 * len(its_side) > (record.voters or len(record.in_sync))
+    remaining = sum(member.pod.created <= silent_since for member in group.members)
+    return may_serve and 2 * len(its_side) > min(record.voters or len(record.in_sync), remaining)
 
 
 def dead_members_may_depart(group: Group, record: Record) -> bool:

@@ -145,10 +145,14 @@ def _symptoms(
 def _may_confirm(followers: Sequence[RingPod], record: Record) -> bool:
     """Return whether a follower may confirm writes. A running one can, even if it lags too far to be Ready.
 
-    With fencing by followers, it then reports its stream, and stays in sync. A passive one is never in sync.
+    With fencing by followers, it then reports its stream, and stays in sync. Otherwise, it has been Ready before, and
+    its copy is behind. A passive one is never in the record.
     """
-    has_lost_all_streams = record.fencing and len(record.in_sync) == 1 and record.followers is not Followers.PASSIVE
-    return any(pod.ready if has_lost_all_streams else pod.running_since for pod in followers)
+    if record.fencing and len(record.in_sync) == 1 and record.followers is not Followers.PASSIVE:
+        return any(pod.ready for pod in followers)
+    if record.lacks_follower:
+        return any(pod.has_been_ready if record.behind else pod.ready for pod in followers)
+    return any(pod.running_since for pod in followers)
 
 
 def _deadline(symptom: Symptom, awaited: Sequence[RingPod], active: Sequence[RingPod], record: Record) -> float:

@@ -49,10 +49,16 @@ def test_member_that_has_become_ready_too_late_for_the_record_leads_before_the_g
 
 
 @pytest.mark.parametrize(
-    ("behind", "leader", "outcome"), [([3, 2], 3, "continues with the data of pod web-3"), ([], 2, "starts empty")]
+    ("others", "behind", "leader", "outcome"),
+    [
+        ((member(2, ready=False), member(3, ready=False)), [3, 2], 3, "continues with the data of pod web-3"),
+        ((new(2), member(3, ready=False)), [], 3, "continues with the data of pod web-3"),
+        ((new(2), new(3)), [], 2, "starts empty"),
+    ],
+    ids=["a copy is behind", "a member has been Ready without a record", "no member has been Ready"],
 )
-def test_group_whose_last_copy_is_gone_continues_with_a_warning(behind, leader: int, outcome: str) -> None:
-    decision = decide(group(ended(1), member(2, ready=False), member(3, ready=False)), state(1, behind=behind))
+def test_group_whose_last_copy_is_gone_continues_with_a_warning(others, behind, leader: int, outcome: str) -> None:
+    decision = decide(group(ended(1), *others), state(1, behind=behind))
     [notice] = decision.notices
     assert (leader_of(decision), notice.kind.code, outcome in notice.note) == (leader, "DataLost", True)
 

@@ -109,13 +109,13 @@ def with_next_best_copies(group: Group, record: Record) -> Record:
     """Return the record with which a group continues. If all copies in sync are gone, the most recent others count.
 
     Then comes a container whose service has crashed, because the service may have saved its data there. The last
-    resort is a member that has become Ready too late for the record, such as after the leader's pod was deleted.
+    resort is a member that has been Ready without a record, such as after the leader's pod was deleted.
     """
     if not keeps_data(group, record) or not group.candidates or any(is_intact(group, c) for c in record.in_sync):
         return record
     newest = order.newest([copy for copy in record.behind if is_intact(group, copy)])
     in_sync = newest or _remains_of(group, record.in_sync) or _remains_of(group, record.behind)
-    in_sync = in_sync or current_copies(group, (member for member in group.candidates if member.is_ready))
+    in_sync = in_sync or current_copies(group, (member for member in group.candidates if member.has_been_ready))
     holders = {group.holder(copy) for copy in in_sync} - {None}
     others = _distrusting(record, [copy for copy in record.in_sync if group.may_return(copy)]).behind
     behind = tuple(copy for copy in others if copy not in newest and group.holder(copy) not in holders)

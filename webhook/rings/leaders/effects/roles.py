@@ -28,7 +28,7 @@ def with_repair(group: Group, state: GroupState, leader: Member) -> GroupState:
         since = None
     elif since is None or group.now - since >= timings.RETRY:
         since = group.now
-    return state if since == state.role_repair_since else replace(state, role_repair_since=since)
+    return replace(state, role_repair_since=since)
 
 
 def is_repairing(group: Group, state: GroupState) -> bool:

@@ -32,7 +32,7 @@ def changing_since(group: Group, before: Record, after: Record) -> float:
     `status` cannot tell a slow change from a quick one otherwise, least of all if the controller has stopped in it.
     """
     staying = group.staying
-    is_settled = after.phase is not Phase.HANDING_OVER and any(member.serves for member in staying)
+    is_settled = after.phase is not Phase.HANDING_OVER and any(m.serves for m in staying) and not after.lacks_follower
     if is_settled or not staying or after.leader is None or after.moved_from:
         return 0.0
     return before.changing_since or group.now // 1
