@@ -201,7 +201,7 @@ rings:
   # Services. none: it never contacts them, which turns these three features off.
   gossip: managed
   # Names of rings whose keys the controller may read, in all namespaces. It needs this only to repair rings whose managed key
-  # is not derived from the master key. See docs/upgrade-uninstall.md.
+  # is not derived from the master key. See docs/security.md.
   adoptKeys: [default]
   # Check changed ConfigMaps, and deliver them to running Supervisors within seconds instead of about a minute. This lets the
   # controller read every ConfigMap.

@@ -13,16 +13,39 @@ from testbed.installation.chart import CHART, template
 from testbed.installation.manifests import as_text, parse
 from testbed.manual.page import DOCS
 from testbed.processes.command_line import run
-from tests.admission.workloads import with_fields
+from tests.admission.workloads import SERVICE, with_fields, workload
 
-PAGES = ("../README.md", "what-is-injected.md", "leaders.md", "rings.md", "configuration.md", "upgrade-uninstall.md")
+PAGES = (
+    *("../README.md", "what-is-injected.md", "leaders.md", "rings.md", "configuration.md", "upgrade-uninstall.md"),
+    *("binds.md", "follow-a-channel.md", "move-from-vms-or-compose.md"),
+)
 BLOCK = re.compile(r"^ *```yaml\n(.*?)^ *```", re.MULTILINE | re.DOTALL)
-BLOCKS = {
-    f"{Path(page).name}-{number}": text
-    for page in PAGES
-    for number, text in enumerate(BLOCK.findall((DOCS / page).read_text()))
-}
+
+
+def blocks(pages) -> dict[str, str]:
+    found = ((Path(page).name, BLOCK.findall((DOCS / page).read_text())) for page in pages)
+    return {f"{name}-{number}": text for name, texts in found for number, text in enumerate(texts)}
+
+
+BLOCKS, OTHER_BLOCKS = blocks(PAGES), blocks(sorted({page.name for page in DOCS.glob("*.md")} - {*PAGES}))
 HELM_VALUES = parse((CHART / "values.yaml").read_text())[0].keys()
+
+
+def as_object(document: dict) -> dict:
+    """Return a whole object for a block that has only annotations, a pod template, or some fields of one."""
+    if "kind" in document:
+        return document
+    if all(key.startswith("habitat.sh/") for key in document):
+        return workload(annotations=SERVICE | document)
+    if "metadata" in document:
+        containers = [{"image": "i", **container} for container in document["spec"]["containers"]]
+        return workload(annotations=SERVICE | document["metadata"]["annotations"], pod={"containers": containers})
+    return with_fields(**document)
+
+
+@pytest.mark.parametrize("name", OTHER_BLOCKS)
+def test_block_of_another_page_is_a_mapping(name: str) -> None:
+    assert {type(document) for document in parse(OTHER_BLOCKS[name])} == {dict}
 
 
 @pytest.mark.parametrize("name", BLOCKS)
@@ -34,7 +57,7 @@ def test_block_is_accepted(name: str, cluster: Cluster, tmp_path: Path) -> None:
     elif documents[0].keys() <= HELM_VALUES:
         assert template(f"--values={file}") != template()
     else:
-        objects = [document if "kind" in document else with_fields(**document) for document in documents]
+        objects = [as_object(document) for document in documents]
         text = as_text(json.loads(json.dumps(objects).replace('"namespace": "shop"', '"namespace": "default"')))
         result = cluster.run_kubectl("create", "--dry-run=server", "--validate=strict", "-f", "-", input=text)
         assert (result.returncode, result.stderr) == (0, "")
