@@ -8,11 +8,12 @@ import pytest
 
 from testbed.rings.model.client import pod
 from testbed.rings.model.pods import NOW
-from tests.rings.leaders.groups import ended, group, leading, member, names, new, sent, silent, state, view
+from tests.rings.leaders.groups import copy, ended, group, leading, member, names, new, sent, silent, state, view
 from webhook.rings.gossip.reported import Process
 from webhook.rings.leaders.machine import decide
 from webhook.rings.leaders.record import Obstacle
 from webhook.rings.leaders.state import ChangeReason
+from webhook.rings.leaders.timings import READINESS
 from webhook.rings.observation.crash_loops import CrashLoop
 from webhook.rings.observation.roles import Adoption, RoleCheck
 
@@ -146,6 +147,13 @@ def test_appointment_is_in_a_higher_term_than_the_result_that_a_restarting_super
     others = (member(number, view(1, 2, 3, 4)) for number in (2, 4))
     decision = decide(group(ended(1), *others, restarting, ended={"id1"}), state())
     assert {(message.rumor.candidate, message.rumor.term) for message in decision.messages} == {("id2", 20)}
+
+
+def test_ready_leader_in_a_doubted_role_hands_over_only_to_a_member_that_has_copied_it() -> None:
+    members, just_appointed = (leading(adoption=WRONG), member(2)), replace(state(1, 2).record, leader=copy(1, NOW))
+    before = replace(state(), record=just_appointed)
+    handovers = [decide(group(*members, after=seconds), before).state.handover for seconds in (1, READINESS)]
+    assert [handover and handover.successor_uid for handover in handovers] == [None, pod(2).uid]
 
 
 def test_role_that_an_appointment_leaves_wrong_is_stored_with_the_appointment() -> None:

@@ -102,13 +102,16 @@ def best_ready_member(running: RunningLeader) -> Member | None:
     return best_successor(running.group, running.state, (m for m in running.followers if m.is_ready))
 
 
+def best_caught_up_member(running: RunningLeader) -> Member | None:
+    """Return the best follower whose Ready cannot be from the time before this leader."""
+    return best_successor(running.group, running.state, (m for m in running.followers if _has_caught_up(running, m)))
+
+
 def best_follower(running: RunningLeader) -> Member | None:
     """Return the best follower of a leader that may never have served, and that no follower could then copy."""
-    return (
-        best_ready_member(running)
-        if running.member.is_ready
-        else best_successor(running.group, running.state, running.followers)
-    )
+    if running.member.is_ready:
+        return best_caught_up_member(running)
+    return best_successor(running.group, running.state, running.followers)
 
 
 def best_untried_member(running: RunningLeader) -> Member | None:
@@ -142,7 +145,7 @@ def _any_member(running: RunningLeader) -> Member | Refusal | None:
         return Refusal.TARGET_REQUIRED
     if all(member is running.member or member.crash_looping for member in running.group.ready):
         return Refusal.NO_READY_MEMBER
-    return best_successor(running.group, running.state, (m for m in running.followers if _has_caught_up(running, m)))
+    return best_caught_up_member(running)
 
 
 def _has_caught_up(running: RunningLeader, member: Member) -> bool:
