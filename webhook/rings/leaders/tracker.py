@@ -175,7 +175,6 @@ class LeaderTracker:
         answering = {s.pod.uid: s for s in (*observed.voters, *observed.terminating)}
         voters = by_group(self.votes.with_cached_votes(observed.voters, now)) if pods else {}
         ring_size = sum(status.is_running(pod) for pod in observed.pods)
-        standalone = by_group(observed.supervisors, has_leader_topology=False)
         for name, group_pods in sorted(pods.items()):
             reports = [s for pod in group_pods if (s := answering.get(pod.uid)) and s.reported]
             ids_by_address = _ids_by_address(reports) if any(pod.uid not in answering for pod in group_pods) else {}
@@ -188,7 +187,7 @@ class LeaderTracker:
                 votes=count_votes(voters.get(name, ()), group_pods, now, ended),
                 ended=observed.ended,
                 ring_size=ring_size,
-                standalone=standalone.get(name, ()),
+                ring=answering,
                 stored_voters=self._stored_record(stored, name).voters,
                 has_key=all(map(self.registry.client.can_send, group_pods)),
             )

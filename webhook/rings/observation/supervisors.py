@@ -78,13 +78,11 @@ def members_of(supervisors: Iterable[LiveSupervisor]) -> list[LiveSupervisor]:
     return [supervisor for supervisor in supervisors if supervisor.pod.gossips]
 
 
-def by_group(
-    supervisors: Iterable[LiveSupervisor], *, has_leader_topology: bool = True
-) -> dict[str, list[LiveSupervisor]]:
-    """Return the members of each service group that elect a leader, or else those that do not."""
+def by_group(supervisors: Iterable[LiveSupervisor]) -> dict[str, list[LiveSupervisor]]:
+    """Return the members of each service group that elects a leader."""
     groups: dict[str, list[LiveSupervisor]] = {}
     for supervisor in supervisors:
-        if supervisor.pod.has_leader_topology is has_leader_topology:
+        if supervisor.pod.has_leader_topology:
             groups.setdefault(supervisor.pod.service_group, []).append(supervisor)
     return groups
 

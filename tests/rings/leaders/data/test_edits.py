@@ -133,7 +133,7 @@ def test_standalone_pod_has_the_data_of_the_leader_group_that_its_workload_becom
 
 def test_standalone_pod_is_held_before_the_first_moved_pod_can_win_with_its_vote() -> None:
     standalone = member(1, None, has_leader_topology=False, **WEB, **on_claim(1))
-    fields = {"others": [standalone.pod], "records": {}, "standalone": [standalone.supervisor]}
+    fields = {"others": [standalone.pod], "records": {}, "ring": {standalone.pod.uid: standalone.supervisor}}
     assert sent(decided(ended(2, **WEB), **fields)) == ["1 is held"]
     assert sent(decided(moved(3), **fields)) == ["3 is held"]
 

@@ -33,9 +33,9 @@ def _hold_unled(group: Group, state: GroupState) -> Sent:
     return state, list(messages.hold_unled_members(group, state.record))
 
 
-def _hold_with_standalone_pods(group: Group, state: GroupState) -> Sent:
+def _hold_through_old_pods(group: Group, state: GroupState) -> Sent:
     state, sent = _hold_all(group, state)
-    return state, [*sent, *messages.hold_standalone_pods(group, state.term.number)]
+    return state, [*sent, *messages.hold_through_old_pods(group, state.term.number)]
 
 
 def _hold_and_restore_quorum(group: Group, state: GroupState) -> Sent:
@@ -109,7 +109,7 @@ HOLDS = {
     Obstacle.NO_DATA: Hold(_hold_all, lasts=_is_held_for_long),
     Obstacle.LAST_WRITE_UNKNOWN: Hold(_hold_all, lasts=_is_held_for_long),
     Obstacle.NO_MAJORITY: Hold(_hold_and_restore_quorum, lasts=_is_held_for_long),
-    Obstacle.DATA_ELSEWHERE: Hold(_hold_with_standalone_pods, lasts=_old_pods_stay),
+    Obstacle.DATA_ELSEWHERE: Hold(_hold_through_old_pods, lasts=_old_pods_stay),
     Obstacle.PODS_UNCONFIRMED: Hold(_hold_unled, keeps_comparison=True),
     Obstacle.COMPARING: Hold(_hold_and_compare, keeps_comparison=True, is_brief=True),
     Obstacle.WRONG_ROLE: Hold(roles.repair, is_brief=True),

@@ -39,13 +39,15 @@ def hold_all(members: Iterable[Member], term: int = 0, *, unless_led_by: Member 
     return [message for member in unled for message in hold(member, term)]
 
 
-def hold_standalone_pods(group: Group, term: int) -> Iterator[Message]:
-    """Yield the holds for standalone pods whose workload becomes this group, until its members pass their own on.
+def hold_through_old_pods(group: Group, term: int) -> Iterator[Message]:
+    """Yield the holds for the old pods in the ring of a moved group, until its members pass their own on.
 
-    A standalone pod votes, and its service follows the winner (testbed/supervisor.md#elections). With that vote, a new
-    pod would win before Kubernetes has reported its container.
+    Supervisors spread the elections of all groups (testbed/supervisor.md#elections). So a new pod is held as soon as it
+    joins, even if Kubernetes has not reported its container. It would otherwise win with its own vote, or with that of
+    a standalone pod, whose service follows the winner.
     """
-    for supervisor in () if group.reporting else group.standalone:
+    relays = (group.ring.get(pod.uid) for pod in group.old_pods)
+    for supervisor in () if group.reporting else filter(None, relays):
         yield Message(MessageKind.HOLD, supervisor, ElectionRumor(NO_CANDIDATE, group.name, term, finished=False))
 
 

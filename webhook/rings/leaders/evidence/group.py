@@ -43,8 +43,8 @@ class Group:
     """The number of running pods in the ring, of all groups."""
     has_key: bool = True
     """Whether the controller can send messages, because the ring has no key or the controller knows it."""
-    standalone: Sequence[LiveSupervisor] = ()
-    """The Supervisors that run this service group without the leader topology."""
+    ring: Mapping[str, LiveSupervisor] = field(default_factory=dict)
+    """The Supervisors of all groups in the ring that answer, by pod uid."""
     stored_voters: int = 0
     """The field `voters` of the record that the API server has."""
     predecessor: Predecessor | None = None
