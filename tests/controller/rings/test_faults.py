@@ -85,6 +85,30 @@ def test_moved_pod_with_the_old_leaders_claim_waits_while_the_old_group_labels_a
         assert Run(History(seed, setup, steps)).play().violations == {}
 
 
+def test_moved_pod_does_not_elect_itself_while_the_api_server_hides_its_container() -> None:
+    for seed in range(3):
+        run = Run(History(seed, Setup(controllers=("n3", "n4")), ()))
+        with closing(run.cluster) as cluster:
+            assert cluster.wait(lambda: cluster.workload.is_available)
+            run.actions.take(Step(0, "change_group"))
+            assert cluster.wait(lambda: sum(bool(pod.running) for pod in cluster.nodes.pods) == 4, 20, 0.05)
+            run.actions.take(Step(0, "stop_api", "", 30))
+            assert not cluster.wait(lambda: cluster.nodes.pods[-1].running.service.runs, 25)
+
+
+@pytest.mark.parametrize(
+    "steps",
+    [
+        (Step(5, "panic", LEADER, 1), Step(20, "kill_controller", "", 20)),
+        (Step(5, "reset_node", LEADER, 25), Step(12, "panic", LEADER, 1), Step(40, "scale", "", 3)),
+    ],
+    ids=["the standby takes over", "behind a firewall"],
+)
+def test_leader_stays_after_a_restart_of_its_supervisor(steps: tuple[Step, ...]) -> None:
+    run = Run(History(0, Setup(controllers=("n3", "n4")), steps))
+    assert (run.play().violations, len(run.cluster.server.leader_history)) == ({}, 1)
+
+
 def test_empty_member_can_be_forced_to_lead_while_the_standalone_pod_still_runs() -> None:
     setup = Setup(("n0",), stateful_set=True, volume=Volume.CLAIM, elects_leader=False)
     run = Run(History(0, setup, (Step(1, "become_leader_group", "", 3), Step(8, "force", NEWEST))))

@@ -59,7 +59,7 @@ def test_lost_probe_does_not_bring_back_a_member_that_has_ended() -> None:
     registry.identify_new([target], NOW)
     registry.record_exit(target.uid, NOW + 1)
     registry.mark_unreachable(target.uid, ProbeError.CLOSED, NOW + 1)
-    assert registry.find_ended() == [target]
+    assert registry.find_ended(NOW + 1) == [target]
     registry.mark_unreachable(target.uid, ProbeError.UNREACHABLE, NOW + 2)
     known = registry.last_known(target.uid)
     assert (known.member_id in ("", "id1"), known.unreachable_since) == (False, NOW + 1)
@@ -132,6 +132,34 @@ def test_member_that_stays_ready_long_after_its_exit_has_not_ended(ready: bool) 
     observer.observe(pods, {}, NOW + 70)
     known = observer.registry.last_known(pods[0].uid)
     assert (known.member_id, known.unreachable_since is not None) == ("id1", ready)
+
+
+@pytest.mark.parametrize(
+    ("open_for", "ready", "has_ended"),
+    [(0.2, True, True), (1, True, False), (1, False, True)],
+    ids=["ends with it", "outlives it", "its kubelet agrees"],
+)
+def test_service_that_has_outlived_its_supervisor_ends_only_if_it_is_not_ready(open_for, ready, has_ended) -> None:
+    """A firewall may have begun to reset connections."""
+    observer, pods = refusing_leader(ready=ready)
+    observer.registry.client.refuses_ports.return_value = False
+    observer.observe(pods, {pods[0].uid: Disconnect(0, by_peer=True)}, NOW + open_for)
+    observer.registry.client.refuses_ports.return_value = True
+    observer.observe(pods, {}, NOW + 2)
+    assert (observer.registry.last_known(pods[0].uid).unreachable_since is None) is has_ended
+
+
+def test_wrong_role_in_the_record_overrules_what_a_standby_has_seen() -> None:
+    client, pods = Mock(wraps=ScriptedClient(reported(1, leader=1))), [pod(1)]
+    observer = Observer(SupervisorRegistry(client, map), ContainerHistory(), ProbeSchedule(VoteCache()))
+    for seconds, process, leader in ((0, Process(30, NOW - 900, False), 1), (40, Process(None, NOW + 39, False), None)):
+        client.fetch_state.return_value = reported(1, leader=leader)
+        client.identify.return_value = SupervisorIdentity("id1", hooks=frozenset(), process=process)
+        observer.observe(pods, {}, NOW + seconds)
+        observer.registry.verify(pods, NOW + seconds)
+    assert not observer.registry.last_known(pods[0].uid).adoption.misses("id1")
+    observer.registry.assume_wrong_role([pods[0].uid], "id1")
+    assert observer.registry.last_known(pods[0].uid).adoption.misses("id1")
 
 
 def test_known_supervisor_that_refuses_connections_may_be_alive() -> None:

@@ -7,7 +7,6 @@ evidence, only the kubelet and the other members can show that it has failed.
 
 from __future__ import annotations
 
-import math
 from dataclasses import dataclass, field
 
 from webhook.rings.core.pods import RingPod
@@ -29,6 +28,9 @@ STARTUP_SECONDS = 5.0
 
 _SAME_EXIT_SECONDS = 5.0
 """The first failed probe and the end of the idle connection are at most this far apart if one exit has caused both."""
+
+_SAME_END_SECONDS = 0.5
+"""The ports of a service close within this time after those of its Supervisor if their container has ended."""
 
 _EXIT_REPORT_SECONDS = 60.0
 """A pod that is still Ready this long after its Supervisor has exited runs another one, whatever the probes show."""
@@ -65,6 +67,8 @@ class ContainerState:
     """When the pod last closed the controller's idle connection."""
     has_ended: bool = False
     """Whether the Supervisor that answered last and its service have both ended, before Kubernetes reports it."""
+    is_outlived: bool = False
+    """Whether the service has kept running since its Supervisor has exited."""
     census: CensusCheck = field(default_factory=CensusCheck)
     role: RoleCheck = field(default_factory=RoleCheck)
     position: LastPosition = field(default_factory=LastPosition)
@@ -104,6 +108,7 @@ class ContainerState:
         if identity.process:
             self._record_process(identity.process)
         self.identity, self.member_id, self.failing_since, self.has_ended = identity, identity.member_id, None, False
+        self.is_outlived = False
         self.crashes.record(identity.crashes, now)
         if self.reconfiguration:
             self.reconfiguration.record(identity, now)
@@ -129,8 +134,8 @@ class ContainerState:
         if self.failing_since is None:
             self.failing_since = now
         self.identity, self.error = None, error
-        if self.is_cut_off(now):  # The members on its side of a cut may elect another leader.
-            self.role.doubt(math.inf)
+        if self.is_cut_off(now):
+            self.role.lose_contact(self.failing_since)
             self.census = CensusCheck()
         if self.has_ended and error is not ProbeError.CLOSED:  # Its kubelet may have started the next container.
             self.has_ended, self.member_id = False, f"next in {self.pod.uid}" if self.member_id else ""
@@ -150,6 +155,20 @@ class ContainerState:
     def is_down(self) -> bool:
         """Whether the Supervisor has answered and now refuses connections, but its service may still run."""
         return self.identity is None and self.error is ProbeError.CLOSED and bool(self.member_id) and not self.has_ended
+
+    @property
+    def ports_show_its_end(self) -> bool:
+        """Whether a refusal by the service would mean that the container has ended.
+
+        If the service has outlived its Supervisor, the refusal has another cause than that exit, which may be a
+        firewall. Its kubelet then has to confirm it.
+        """
+        return self.is_down and bool(self.pod.service_ports) and not (self.is_outlived and self.pod.ready)
+
+    def record_ports(self, now: float, *, are_closed: bool) -> None:
+        """Store whether the service refuses connections while its Supervisor is down."""
+        self.has_ended = are_closed
+        self.is_outlived = not are_closed and now - self.last_contact >= _SAME_END_SECONDS
 
     def is_about_to_vote(self, now: float) -> bool:
         """Return whether it is a member of a leader group whose container has just started, and has not answered."""

@@ -117,18 +117,16 @@ class SupervisorRegistry:
         if container := self._containers.get(uid):
             container.exited_at, container.retry_at = exited_at, 0.0
 
-    def find_ended(self) -> list[RingPod]:
+    def find_ended(self, now: float) -> list[RingPod]:
         """Return the members of leader groups whose service has ended with their Supervisor since the last call.
 
         A Supervisor can end alone. If its pod declares no port, only Kubernetes can say that the service has ended.
         """
-        down = (c for c in self._containers.values() if c.is_down and c.pod.service_ports)
-        pods = [container.pod for container in down]
-        refusals = self.map_pods(self._has_closed_ports, pods)
-        ended = [pod for pod, refuses in zip(pods, refusals, strict=True) if refuses]
-        for pod in ended:
-            self._containers[pod.uid].has_ended = True
-        return ended
+        down = [container for container in self._containers.values() if container.ports_show_its_end]
+        refusals = self.map_pods(self._has_closed_ports, [container.pod for container in down])
+        for container, refuses in zip(down, list(refusals), strict=True):
+            container.record_ports(now, are_closed=refuses)
+        return [container.pod for container in down if container.has_ended]
 
     def _has_closed_ports(self, pod: RingPod) -> bool:
         """Return whether a service refuses connections. If its Ready peers do too, a firewall may be the cause."""
@@ -149,7 +147,8 @@ class SupervisorRegistry:
     def assume_wrong_role(self, uids: Iterable[str], leader_id: str) -> None:
         """Record that the services in these pods have missed their leader, as an earlier controller has seen."""
         for container in filter(None, map(self._containers.get, uids)):
-            container.role.adoption = container.role.adoption or Adoption(skipped=leader_id)
+            seen = container.role.adoption
+            container.role.adoption = Adoption(skipped=seen.skipped if seen else leader_id)
 
     def record_result(self, uid: str, leader_id: str) -> None:
         """Record that a Supervisor was sent the result of an election."""
@@ -175,7 +174,7 @@ class SupervisorRegistry:
             if not isinstance(leader, ProbeError):
                 self._containers[pod.uid].census.record(elections[pod.uid], leader, now)
                 if leader:
-                    self._containers[pod.uid].role.record_census(leader, now)
+                    self._containers[pod.uid].role.record_census(leader, elections[pod.uid].term, now)
         return {uid: self._containers[uid].census.state(election) for uid, election in elections.items()}
 
     def fetch_positions(self, supervisors: Iterable[LiveSupervisor], now: float) -> dict[str, Position | None]:

@@ -38,7 +38,12 @@ class RoleCheck:
     adoption: Adoption | None = None
     _process: Process | None = None
     _leader: str = ""
+    _term: int = 0
     _changed_at: float = 0.0
+    _is_doubted: bool = False
+    """Whether the Supervisor may have run a hook unseen since it has restarted."""
+    _before_cut: tuple[str, int] | None = None
+    """The leader and the term that the service had when the controller lost contact, until the next census."""
 
     def record_process(self, process: Process, ran_until: float, *, has_served: bool) -> bool:
         """Store what a Supervisor reports about its service, and return whether that shows a restart.
@@ -58,7 +63,9 @@ class RoleCheck:
             has_restarted = process != before
         if has_restarted:
             follows = self._leader if ran_until - self._changed_at >= _HOOK_SECONDS else ""
-            self.adoption = Adoption(self.adoption.follows if self.adoption else follows)
+            if self.adoption:
+                follows = "" if self._is_doubted else self.adoption.follows
+            self.adoption, self._is_doubted = Adoption(follows), False
         return has_restarted
 
     def record_result(self, leader_id: str) -> None:
@@ -67,21 +74,32 @@ class RoleCheck:
             self.adoption = replace(self.adoption, follows="")
         elif self._leader not in ("", leader_id):
             self._changed_at = math.inf  # The role is unknown until the census is read.
+        self._before_cut = None
 
     def doubt(self, until: float) -> None:
         """Store that the Supervisor may have got results that this controller has missed.
 
-        If `until` is in the future, the doubt lasts until the next census is recorded.
+        If `until` is in the future, the doubt lasts until the next census is recorded. It matters only for the next
+        restart: a Supervisor that has already restarted skips one result, and runs the hook for each later change.
         """
-        self.adoption = self.adoption and replace(self.adoption, follows="")
-        self._changed_at = max(self._changed_at, until)
+        self._changed_at, self._is_doubted = max(self._changed_at, until), True
 
-    def record_census(self, leader_id: str, now: float) -> None:
+    def lose_contact(self, since: float) -> None:
+        """Store that the Supervisor is cut off from the controller. The members on its side may elect another leader.
+
+        They would raise the term. So if it is back with the same result, its service has had no other role.
+        """
+        if self.adoption is None and since - self._changed_at >= _HOOK_SECONDS:
+            self._before_cut = self._leader, self._term
+        self.doubt(math.inf)
+
+    def record_census(self, leader_id: str, term: int, now: float) -> None:
         """Store the leader of a finished election in the Supervisor's census."""
-        adoption = self.adoption
+        adoption = None if (leader_id, term) == self._before_cut else self.adoption
+        self._before_cut = None
         if adoption and adoption.misses(leader_id):
             self.adoption = replace(adoption, skipped=leader_id)
             return
         if self._leader not in ("", leader_id) or (adoption and adoption.skipped) or self._changed_at > now:
             self._changed_at = now
-        self.adoption, self._leader = None, leader_id
+        self.adoption, self._leader, self._term = None, leader_id, term

@@ -98,7 +98,7 @@ class Observer:
             s for s in supervisors if s.pod.leader_label and s.reported and s.reported_leader != s.member_id
         ]
         self.registry.verify([supervisor.pod for supervisor in stepped_down], now)
-        for pod in self.registry.find_ended():
+        for pod in self.registry.find_ended(now):
             self.containers.mark_ended(pod, now)
 
     def _ended_members(self, supervisors: Sequence[LiveSupervisor], now: float) -> set[str]:

@@ -25,8 +25,8 @@ def restarted(*, changed_at: float = 10, seen: Process = LOADED) -> RoleCheck:
     """Return the check of a service that has followed a and then b, and whose Supervisor has ended at the time 99."""
     check = RoleCheck()
     check.record_process(UP, 0, has_served=False)
-    check.record_census("a", 6)
-    check.record_census("b", changed_at)
+    check.record_census("a", 10, 6)
+    check.record_census("b", 10, changed_at)
     assert check.record_process(seen, 99, has_served=False)
     return check
 
@@ -39,14 +39,14 @@ def restarted(*, changed_at: float = 10, seen: Process = LOADED) -> RoleCheck:
 def test_role_is_wrong_until_a_hook_has_run_for_the_current_leader(seen, changed_at, results, is_wrong) -> None:
     check = restarted(changed_at=changed_at, seen=seen)
     for leader in results:
-        check.record_census(leader, 110)
+        check.record_census(leader, 10, 110)
     assert (check.adoption is not None) is is_wrong
 
 
 def test_restart_is_noticed_even_if_the_process_was_never_seen() -> None:
     check = RoleCheck()
     check.record_process(Process(None, 3, False), 0, has_served=False)
-    check.record_census("a", 6)
+    check.record_census("a", 10, 6)
     assert (check.record_process(LOADED, 99, has_served=False), check.adoption) == (
         True,
         Adoption(follows="a"),
@@ -59,24 +59,53 @@ def test_role_is_unknown_after_a_restart_if_neither_the_process_nor_the_census_w
     assert (check.record_process(LOADED, 99, has_served=False), check.adoption) == (True, Adoption())
 
 
-@pytest.mark.parametrize("doubted_at", [98, 105], ids=["before the restart", "after it"])
-def test_role_is_unknown_if_another_controller_may_have_changed_it(doubted_at: float) -> None:
+def following_a() -> RoleCheck:
+    """Return the check of a service that has followed a in the term 10 since the time 6."""
     check = RoleCheck()
     check.record_process(UP, 0, has_served=False)
-    check.record_census("a", 6)
-    steps = {
-        doubted_at: lambda: check.doubt(doubted_at),
-        99: lambda: check.record_process(LOADED, 99, has_served=False),
-    }
-    for time in sorted(steps):
-        steps[time]()
-    check.record_census("a", 110)
-    assert check.adoption == Adoption(skipped="a")
+    check.record_census("b", 1, 1)
+    check.record_census("a", 10, 6)
+    return check
+
+
+@pytest.mark.parametrize(
+    ("steps", "is_wrong"),
+    [
+        ("doubt restart", True),
+        ("restart doubt", False),
+        ("restart restart", False),
+        ("restart doubt restart", True),
+    ],
+)
+def test_role_is_unknown_if_another_controller_may_have_changed_it_before_a_restart(steps: str, is_wrong: bool) -> None:
+    check = following_a()
+    for time, step in enumerate(steps.split(), 98):
+        if step == "doubt":
+            check.doubt(time)
+        else:
+            assert check.record_process(Process(None, time, False), time, has_served=False)
+    check.record_census("a", 20, 110)
+    assert (check.adoption is not None) is is_wrong
+
+
+@pytest.mark.parametrize(
+    ("cut_at", "sent_result", "term", "is_wrong"),
+    [(50, "", 10, False), (50, "", 11, True), (7, "", 10, True), (50, "b", 10, True)],
+    ids=["same term", "another election", "before its hook had run", "another result in that term"],
+)
+def test_role_survives_a_restart_behind_a_cut_only_without_another_result(cut_at, sent_result, term, is_wrong) -> None:
+    check = following_a()
+    check.lose_contact(cut_at)
+    check.record_process(ADOPTED, cut_at, has_served=False)
+    if sent_result:
+        check.record_result(sent_result)
+    check.record_census("a", term, 110)
+    assert (check.adoption is not None) is is_wrong
 
 
 def test_service_that_its_supervisor_has_restarted_has_the_right_role() -> None:
     check = restarted()
-    check.record_census("c", 110)
+    check.record_census("c", 10, 110)
     assert (check.record_process(Process(31, 120, True), 119, has_served=False), check.adoption) == (
         False,
         None,
@@ -165,7 +194,7 @@ def test_role_that_an_appointment_leaves_wrong_is_stored_with_the_appointment() 
 def test_role_is_unknown_after_a_result_whose_effect_was_never_seen() -> None:
     check = RoleCheck()
     check.record_process(UP, 0, has_served=False)
-    check.record_census("a", 6)
+    check.record_census("a", 10, 6)
     check.record_result("b")
     check.record_process(LOADED, 99, has_served=False)
     assert check.adoption == Adoption(follows="")
