@@ -25,5 +25,3 @@ webhook/rings/leaders/data/in_sync.py:
   redundant:
     "in_sync.with_ready_members: and m is not leader": >-
       A Ready leader would get the same copy twice, and the second replaces the first. Only the order of the copies changes.
-    "in_sync.with_epochs: never in_sync == record.in_sync": It saves building an equal record.
-    "in_sync.with_epochs: or copy.epoch == record.epoch": It saves giving a copy the epoch that it has.

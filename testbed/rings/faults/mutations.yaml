@@ -87,10 +87,6 @@
   old: member.replicates(leader) and (not member.has_been_ready) and (not member.crashed_at)
   new: member.replicates(leader) and (not member.crashed_at)
   seed: 69
-- function: data.in_sync.with_epochs
-  old: in_sync == record.in_sync
-  new: 'False'
-  survives: The result is an equal record. The condition only saves a copy.
 - function: evidence.member.Member.has_just_crashed
   old: not self.is_ready or now - self.crashed_at < timings.RECENT_CRASH
   new: not self.is_ready

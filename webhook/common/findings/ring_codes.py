@@ -196,8 +196,8 @@ class RingCode(FindingKind, Enum):
         "DataNotVerified",
         Severity.NOTE,
         (
-            "The leader's container restarted while no controller could act, and another member has taken over. The "
-            "controller cannot tell whether data was lost."
+            "The leader has changed after the controller could not observe some members, as when it was down or a "
+            "firewall blocked it. The controller cannot tell whether data was lost."
         ),
         "Check that the service has its recent writes. If it does, no action is needed.",
         Trait.WARNING_EVENT,

@@ -92,9 +92,7 @@ def _leading(group: Group, state: GroupState) -> GroupState:
     state = roles.with_repair(group, state, leader)
     if roles.is_repairing(group, state):
         return holds.held(group, state, Obstacle.WRONG_ROLE)
-    if state.held_since or state.comparison:
-        state = replace(state, held_since=None, comparison=None)
-    return state.in_phase(Phase.LEADING)
+    return replace(state, held_since=None, comparison=None).in_phase(Phase.LEADING)
 
 
 def _missing_prerequisite(group: Group, state: GroupState, proposed: GroupState) -> Prerequisite | None:
@@ -105,7 +103,7 @@ def _missing_prerequisite(group: Group, state: GroupState, proposed: GroupState)
     """
     if proposed.record.leader != state.record.leader and group.is_partly_probed:
         return Prerequisite.PROBE_MEMBERS
-    is_final = proposed.change is not state.change or proposed.record.data_lost_at != state.record.data_lost_at
+    is_final = proposed.change is not state.change or proposed.record.given_up_at != state.record.given_up_at
     begins_handover = proposed.handover is not None and state.handover is None
     if (is_final or begins_handover) and (not group.pods_confirmed or group.ended_leader_answers):
         return Prerequisite.CONFIRM_PODS

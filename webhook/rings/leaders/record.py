@@ -185,7 +185,7 @@ class Record:
     synchronous: bool = False
     """Whether the leader acknowledges a write only when a follower has it."""
     min_position: int = 0
-    """The leader's position when it was appointed or last lost a follower. No other copy may have those writes."""
+    """The leader's position when it was appointed or last lost a follower. A copy below it lacks writes."""
     is_fetching: bool = False
     """Whether the leader may still have to fetch acknowledged writes from its followers."""
     wrong_roles: tuple[str, ...] = ()
@@ -196,6 +196,11 @@ class Record:
     @property
     def led_since(self) -> float:
         return self.leader.since if self.leader else 0.0
+
+    @property
+    def given_up_at(self) -> float:
+        """When the group last continued without a copy that was in sync, whether or not it is known to lack data."""
+        return max(self.data_lost_at, self.unverified_at)
 
     @property
     def fencing(self) -> bool:

@@ -9,6 +9,7 @@ import pytest
 from testbed.rings.model.client import pod
 from testbed.rings.model.pods import NOW
 from tests.rings.leaders.groups import (
+    HELD,
     ended,
     group,
     in_sync_after,
@@ -21,6 +22,7 @@ from tests.rings.leaders.groups import (
     state,
     view,
 )
+from webhook.rings.gossip.reported import Position
 from webhook.rings.leaders.machine import decide
 
 
@@ -61,6 +63,45 @@ def test_group_whose_last_copy_is_gone_continues_with_a_warning(others, behind, 
     decision = decide(group(ended(1), *others), state(1, behind=behind))
     [notice] = decision.notices
     assert (leader_of(decision), notice.kind.code, outcome in notice.note) == (leader, "DataLost", True)
+
+
+@pytest.mark.parametrize(
+    ("follower", "behind", "code"),
+    [
+        ({}, [], "DataNotVerified"),
+        ({"ready": False, "unready_since": NOW - 15}, [], "DataNotVerified"),
+        ({"ready": False, "unready_since": NOW - 25}, [], "DataLost"),
+        ({"running_since": NOW - 10, "ready_since": NOW - 5}, [], "DataLost"),
+        ({"crashed_at": NOW - 15}, [], "DataLost"),
+        ({}, [2], "DataLost"),
+    ],
+    ids=["Ready", "Ready until then", "not Ready before", "started later", "crashed", "recorded as behind"],
+)
+def test_follower_that_was_ready_when_its_leader_left_is_no_evidence_of_a_loss(follower, behind, code: str) -> None:
+    """A firewall may have kept the controller from recording its copy."""
+    members = ended(1), member(2, view(2, leader=None), **follower)
+    before = state(1, behind=behind, changing_since=NOW - 20)
+    assert decide(group(*members, pods_confirmed=False), before).notices == ()
+    decision = decide(group(*members), before)
+    assert (leader_of(decision), [notice.kind.code for notice in decision.notices]) == (2, [code])
+
+
+@pytest.mark.parametrize(
+    ("position", "stateless", "codes"), [(6, False, ["DataLost"]), (7, False, []), (None, False, []), (6, True, [])]
+)
+def test_successor_below_a_known_position_of_its_leader_is_reported(position, stateless: bool, codes) -> None:
+    fields = {"position": position and Position(position), "stateless": stateless}
+    members = ended(1, stateless=stateless), member(2, HELD, **fields), member(3, HELD, **fields)
+    first = decide(group(*members), state(min_position=7))
+    decision = decide(group(*members, after=2), first.state)
+    assert [notice.kind.code for notice in (*first.notices, *decision.notices)] == codes
+    assert (leader_of(decision), decision.state.record.min_position) == (2, position or 0)
+
+
+@pytest.mark.parametrize(("synchronous", "remembered"), [(False, 2), (True, 7)])
+def test_position_that_starts_again_with_an_asynchronous_leader_is_no_loss(synchronous: bool, remembered: int) -> None:
+    members = leading(position=Position(2, synchronous)), member(2, position=Position(1, synchronous)), member(3)
+    assert decide(group(*members), state(min_position=7)).state.record.min_position == remembered
 
 
 def test_container_whose_service_has_crashed_is_preferred_to_an_empty_one() -> None:

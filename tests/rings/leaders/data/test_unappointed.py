@@ -5,11 +5,13 @@ If there is no evidence either way, the Warning is DataNotVerified.
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from testbed.rings.model.client import pod
 from testbed.rings.model.pods import NOW
-from tests.rings.leaders.groups import ALL, HELD, group, leader_of, member, on_claim, state, view
+from tests.rings.leaders.groups import ALL, HELD, copy, group, leader_of, member, on_claim, state, view
 from webhook.rings.leaders.evidence.member import Member
 from webhook.rings.leaders.machine import decide
 
@@ -87,3 +89,24 @@ def test_restarted_leader_is_reported_although_its_supervisor_does_not_answer():
 def test_restarted_leader_that_follows_its_successor_is_no_evidence_of_a_loss():
     members = member(1, FOR_2, member_id="id9", **RESTARTED), member(2, FOR_2), member(3, FOR_2)
     assert warns(*members, before=state(), leader=2, code="DataNotVerified")
+
+
+RESUMED = RESTARTED | {"ready_since": NOW - 30}
+
+
+@pytest.mark.parametrize(
+    ("former", "report", "expected"),
+    [
+        (RESUMED, HELD, True),
+        (RESTARTED | {"ready": False}, HELD, True),
+        (RESTARTED | {"ready": False, "unready_since": NOW - 40}, HELD, False),
+        (RESUMED | {"member_id": "id9"}, HELD, False),
+        ({"ready_since": NOW - 30}, HELD, False),
+        (RESUMED, view(1, 2, 3, leader=2, term=20), False),
+    ],
+    ids=["Ready", "no longer Ready", "never Ready", "a new member", "no restart", "the appointment has arrived"],
+)
+def test_leader_that_has_resumed_before_its_successor_heard_of_the_appointment_is_reported(former, report, expected):
+    appointed = state(epoch=1, term=20)
+    before = replace(appointed, record=replace(appointed.record, leader=copy(2, NOW - 45)))
+    assert warns(member(1, report, **former), member(2, report), member(3, report), before=before, leader=2) is expected

@@ -18,7 +18,7 @@ def with_leader(group: Group, state: GroupState, successor: Member, reason: Chan
     """Return the state in which a member is the recorded leader. The state machine then sends that to the group."""
     now, former = group.now, group.running(state.record.leader)
     record = replace(state.record, epoch=state.record.epoch + 1, voters=group.count_voters(successor), moved_from=None)
-    record = losses.after_restart_of_leader(group, record)
+    record = losses.after_lagging_successor(group, losses.after_restart_of_leader(group, record), successor)
     must_fetch = replication.of(record).must_fetch(group, record, successor)
     record = replace(record, wrong_roles=wrong_roles(group, successor), is_fetching=must_fetch)
     record = replication.of(record).with_min_position(record, successor)

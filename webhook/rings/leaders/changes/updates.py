@@ -23,7 +23,8 @@ def updated(group: Group, state: GroupState) -> GroupState:
         return state
     leader = group.running(state.record.leader)
     record = _without_lost_copies(group, state, leader)
-    state = replace(state, record=in_sync.with_epochs(group, record, state.readiness))
+    record = in_sync.with_epochs(group, record, state.readiness)
+    state = replace(state, record=losses.after_missed_appointment(group, record))
     is_copied = leader is not None and rules.has_the_data(group, state.record, leader)
     state = with_followers(group, state, leader if is_copied else None)
     state = _with_doubts(group, state, leader)

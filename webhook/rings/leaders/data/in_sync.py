@@ -133,7 +133,7 @@ def with_epochs(group: Group, record: Record, readiness: Readiness) -> Record:
 
     def has_followed(copy: Copy) -> bool:
         member = group.running(copy)
-        if copy.epoch == record.epoch or member is None or member.election is None or record.leader is None:
+        if member is None or member.election is None or record.leader is None:
             return False
         if readiness.has_joined_late(record, member):
             return False
@@ -141,4 +141,4 @@ def with_epochs(group: Group, record: Record, readiness: Readiness) -> Record:
         return (member.election.leader == record.leader.member_id or has_lost_it) and member.adoption is None
 
     in_sync = tuple(replace(copy, epoch=record.epoch) if has_followed(copy) else copy for copy in record.in_sync)
-    return record if in_sync == record.in_sync else replace(record, in_sync=in_sync)
+    return replace(record, in_sync=in_sync)

@@ -51,12 +51,11 @@ def without_lagging(group: Group, record: Record, leader: Member, since: Mapping
     kind = replication.of(record)
     if not leader.serves or not kind.may_drop_copies(leader) or not copy_of(group, record.in_sync, leader):
         return record
-    if since and (overdue := _overdue(group, record, leader, since)):
+    if overdue := _overdue(group, record, leader, since):
         # With a later time, a copy on a deleted claim would pass for one on a new claim of the same name.
         kept = [replace(copy, since=group.now // 1) for copy in overdue if group.may_return(copy)]
         record = kind.with_min_position(move_behind(record, overdue, kept), leader)
-    behind = tuple(copy for copy in record.behind if group.may_return(copy))
-    return record if behind == record.behind else replace(record, behind=behind)
+    return replace(record, behind=tuple(filter(group.may_return, record.behind)))
 
 
 def _overdue(group: Group, record: Record, leader: Member, since: Mapping[str, float]) -> list[Copy]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 
+from webhook.rings.leaders import timings
 from webhook.rings.leaders.data import lag, order, replication
 from webhook.rings.leaders.data.in_sync import (
     copy_of,
@@ -105,6 +106,26 @@ def after_restart_of_leader(group: Group, record: Record) -> Record:
     return replace(record, unverified_at=group.now // 1) if is_in_doubt else record
 
 
+def after_missed_appointment(group: Group, record: Record) -> Record:
+    """Return the record of a group in which no member has heard of the last appointment, as after a controller's death.
+
+    Its services still copy from the address of the former leader. So a member that has restarted with its saved state,
+    and has been Ready since, has led or has followed one that did.
+    """
+    if record.data_lost_at >= record.led_since or any(copy.epoch == record.epoch for copy in record.in_sync):
+        return record
+    for member in filter(None, (group.by_id.get(copy.member_id) for copy in record.in_sync)):
+        if max(member.ready_since, member.ready_until) > record.led_since + timings.STATUS_DELAY:
+            record = after_unappointed_leader(group, record, member)
+    return record
+
+
+def after_lagging_successor(group: Group, record: Record, successor: Member) -> Record:
+    """Return the record with a loss if a successor is below a position that its leader is known to have had."""
+    is_loss = keeps_data(group, record) and replication.of(record).lacks_known_writes(record, successor)
+    return _after_loss(group, record, record.in_sync, record.behind) if is_loss else record
+
+
 def with_next_best_copies(group: Group, record: Record) -> Record:
     """Return the record with which a group continues. If all copies in sync are gone, the most recent others count.
 
@@ -114,12 +135,21 @@ def with_next_best_copies(group: Group, record: Record) -> Record:
     if not keeps_data(group, record) or not group.candidates or any(is_intact(group, c) for c in record.in_sync):
         return record
     newest = order.newest([copy for copy in record.behind if is_intact(group, copy)])
-    in_sync = newest or _remains_of(group, record.in_sync) or _remains_of(group, record.behind)
-    in_sync = in_sync or current_copies(group, (member for member in group.candidates if member.has_been_ready))
+    recorded = newest or _remains_of(group, record.in_sync) or _remains_of(group, record.behind)
+    unrecorded = [] if recorded else [member for member in group.candidates if member.has_been_ready]
+    in_sync = recorded + current_copies(group, unrecorded)
     holders = {group.holder(copy) for copy in in_sync} - {None}
     others = _distrusting(record, [copy for copy in record.in_sync if group.may_return(copy)]).behind
     behind = tuple(copy for copy in others if copy not in newest and group.holder(copy) not in holders)
-    return _after_loss(group, record, in_sync, behind)
+    after = _after_loss(group, record, in_sync, behind)
+    if any(_was_ready_at_the_change(group, record, member) for member in unrecorded):
+        return replace(after, data_lost_at=record.data_lost_at, unverified_at=after.data_lost_at)
+    return after
+
+
+def _was_ready_at_the_change(group: Group, record: Record, member: Member) -> bool:
+    """Return whether a member was still Ready when its leader stopped serving, so that it may have every write."""
+    return member.started_at < record.changing_since <= (member.ready_until or group.now) and not member.crashed_at
 
 
 def _remains_of(group: Group, copies: Iterable[Copy]) -> tuple[Copy, ...]:

@@ -105,7 +105,7 @@ def _stable_templates(group: Group, record: Record) -> dict[Workload, str]:
 
     def precedence(pod: RingPod) -> tuple[float, float]:
         ordinal = pod.name.rpartition("-")[2]
-        if pod.owner.kind == "StatefulSet" and ordinal.isascii() and ordinal.isdigit():
+        if pod.owner.kind == "StatefulSet" and ordinal.isdecimal():
             return int(ordinal), pod.created
         return record.leader is None or pod.uid != record.leader.uid, pod.created
 

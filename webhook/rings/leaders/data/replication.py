@@ -37,6 +37,10 @@ class Replication:
         """Return whether such a write may have been in these copies only."""
         return False
 
+    def lacks_known_writes(self, record: Record, successor: Member, /) -> bool:
+        """Return whether appointing a member gives up writes that the last leader is known to have had."""
+        return successor.position is not None and successor.position.value < record.min_position
+
     def has_won_too_early(self, _group: Group, _record: Record, _member: Member, /) -> bool:
         """Return whether a member claims to lead, although it may lack such a write of the recorded leader."""
         return False
@@ -45,9 +49,9 @@ class Replication:
         """Return whether enough is known about a leader to take followers out of sync."""
         return True
 
-    def with_min_position(self, record: Record, _leader: Member, /) -> Record:
+    def with_min_position(self, record: Record, leader: Member, /) -> Record:
         """Return the record after a leader was appointed, or has lost a follower."""
-        return record
+        return replace(record, min_position=leader.position.value if leader.position else 0)
 
     def confirms_writes(self, _record: Record, _copy: Copy, _holder: Member, /) -> bool:
         """Return whether a follower is known to receive the leader's writes, even if it is not Ready."""
@@ -105,6 +109,10 @@ class Synchronous(Replication):
 
     def had_last_write(self, record: Record, copies: Sequence[Copy], /) -> bool:
         return len(copies) > 1 and any(copy.has_place_of(record.leader) for copy in copies)
+
+    def lacks_known_writes(self, _record: Record, _successor: Member, /) -> bool:
+        """Return False, because `has_every_write` makes the group wait for such writes."""
+        return False
 
     def has_won_too_early(self, group: Group, record: Record, member: Member, /) -> bool:
         leader = group.running(record.leader)
@@ -192,12 +200,15 @@ def with_promises(group: Group, record: Record) -> Record:
         return record
 
     def with_promise(copy: Copy) -> Copy:
-        fencing = positions.get(group.holder(copy), copy).fencing
-        return copy if fencing == copy.fencing else replace(copy, fencing=fencing)
+        return replace(copy, fencing=positions.get(group.holder(copy), copy).fencing)
 
+    synchronous = any(position.synchronous for position in positions.values())
+    # An asynchronous service may count from zero after a restart, as Redis does without a saved offset.
+    of_leader = positions.get(group.running(record.leader), Position(record.min_position))
     return replace(
         record,
-        synchronous=any(position.synchronous for position in positions.values()),
+        synchronous=synchronous,
+        min_position=record.min_position if synchronous else min(record.min_position, of_leader.value),
         in_sync=tuple(map(with_promise, record.in_sync)),
         is_fetching=record.is_fetching and not _is_promoted(group, record),
     )

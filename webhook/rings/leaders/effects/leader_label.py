@@ -181,7 +181,7 @@ def label_steps(
 def read_claims(text: str) -> dict[str, Claim]:
     """Parse the annotation, and omit anything that the controller would not write. Anyone may change a Service."""
     try:
-        stored = orjson.loads(text) if text else {}
+        stored = orjson.loads(text)
     except ValueError:
         return {}
     if not isinstance(stored, dict):

@@ -49,9 +49,7 @@ def _with_term(group: Group, state: GroupState, leader: Member) -> tuple[GroupSt
     has_term = leader.claims_to_lead and leader.election.term == term.number
     if not has_term and not messages.all_get_messages(group, leader):
         return replace(state, term=term), 0
-    if (term, term.number) != (state.term, state.record.term):
-        state = replace(state, term=term, record=replace(state.record, term=term.number))
-    return state, term.number
+    return replace(state, term=term, record=replace(state.record, term=term.number)), term.number
 
 
 def _is_established(group: Group, leader: Member) -> bool:
