@@ -79,11 +79,20 @@ def test_group_whose_last_copy_is_gone_continues_with_a_warning(others, behind, 
 )
 def test_follower_that_was_ready_when_its_leader_left_is_no_evidence_of_a_loss(follower, behind, code: str) -> None:
     """A firewall may have kept the controller from recording its copy."""
-    members = ended(1), member(2, view(2, leader=None), **follower)
+    remaining = member(2, view(2, leader=None), **follower)
     before = state(1, behind=behind, changing_since=NOW - 20)
-    assert decide(group(*members, pods_confirmed=False), before).notices == ()
-    decision = decide(group(*members), before)
+    assert decide(group(remaining, pods_confirmed=False), before).notices == ()
+    decision = decide(group(remaining), before)
     assert (leader_of(decision), [notice.kind.code for notice in decision.notices]) == (2, [code])
+
+
+@pytest.mark.parametrize("number", [1, 2], ids=["the leader's next container", "a follower of that one"])
+def test_ready_member_is_no_copy_if_the_leader_has_restarted_without_its_data(number: int) -> None:
+    held = view(1, 2, leader=None)
+    restarted = member(1, held, running_since=NOW - 40, ready=number == 1, unready_since=NOW - 40)
+    other = member(2, held) if number == 2 else new(2, held)
+    decision = decide(group(restarted, other), state(1, changing_since=NOW - 20))
+    assert [notice.kind.code for notice in decision.notices] == ["DataLost"]
 
 
 @pytest.mark.parametrize(

@@ -142,14 +142,19 @@ def with_next_best_copies(group: Group, record: Record) -> Record:
     others = _distrusting(record, [copy for copy in record.in_sync if group.may_return(copy)]).behind
     behind = tuple(copy for copy in others if copy not in newest and group.holder(copy) not in holders)
     after = _after_loss(group, record, in_sync, behind)
-    if any(_was_ready_at_the_change(group, record, member) for member in unrecorded):
+    if any(_may_have_every_write(group, record, member) for member in unrecorded):
         return replace(after, data_lost_at=record.data_lost_at, unverified_at=after.data_lost_at)
     return after
 
 
-def _was_ready_at_the_change(group: Group, record: Record, member: Member) -> bool:
-    """Return whether a member was still Ready when its leader stopped serving, so that it may have every write."""
-    return member.started_at < record.changing_since <= (member.ready_until or group.now) and not member.crashed_at
+def _may_have_every_write(group: Group, record: Record, member: Member) -> bool:
+    """Return whether a member without a recorded copy was still Ready when its leader's pod was deleted.
+
+    A pod that stays may have led again without its data, so that a Ready proves nothing.
+    """
+    were_deleted = {copy.uid for copy in record.in_sync}.isdisjoint(other.pod.uid for other in group.staying)
+    service_started_at = max(member.started_at, member.crashed_at)
+    return were_deleted and service_started_at < record.changing_since <= (member.ready_until or group.now)
 
 
 def _remains_of(group: Group, copies: Iterable[Copy]) -> tuple[Copy, ...]:
