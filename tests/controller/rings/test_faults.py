@@ -100,9 +100,10 @@ def test_moved_pod_does_not_elect_itself_while_the_api_server_hides_its_containe
     "steps",
     [
         (Step(5, "panic", LEADER, 1), Step(20, "kill_controller", "", 20)),
+        (Step(40, "panic", LEADER, 12), Step(30, "kill_controller", "", 20)),
         (Step(5, "reset_node", LEADER, 25), Step(12, "panic", LEADER, 1), Step(40, "scale", "", 3)),
     ],
-    ids=["the standby takes over", "behind a firewall"],
+    ids=["the standby takes over", "after a hold while it was down", "behind a firewall"],
 )
 def test_leader_stays_after_a_restart_of_its_supervisor(steps: tuple[Step, ...]) -> None:
     run = Run(History(0, Setup(controllers=("n3", "n4")), steps))

@@ -198,6 +198,12 @@ class Record:
         return self.leader.since if self.leader else 0.0
 
     @property
+    def may_change_roles(self) -> bool:
+        """Whether members may be getting another leader. Most holds only keep every service in its role."""
+        changing = {Phase.STARTING, Phase.HANDING_OVER, Obstacle.COMPARING, Obstacle.WRONG_ROLE}
+        return not changing.isdisjoint((self.phase, self.obstacle))
+
+    @property
     def given_up_at(self) -> float:
         """When the group last continued without a copy that was in sync, whether or not it is known to lack data."""
         return max(self.data_lost_at, self.unverified_at)

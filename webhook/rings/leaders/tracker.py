@@ -80,7 +80,7 @@ class LeaderTracker:
         self._states = {name: GroupState(record=self._stored_record(stored, name)) for name in pods}
         for name, state in self._states.items():
             has_leader = any(pod.leader_label and pod.switchover is None for pod in pods[name])
-            if state.record.phase is not Phase.LEADING or not has_leader:
+            if state.record.may_change_roles or not has_leader:
                 self.registry.doubt_roles((pod.uid for pod in pods[name]), now)
         groups = self._groups(observed, pods, stored, now)
         result = {group.name: standby.stand_by(group, self._states[group.name].record) for group in groups}
