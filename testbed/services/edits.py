@@ -11,7 +11,7 @@ import time
 from collections.abc import Callable, Iterator
 
 from testbed.node.installation import Installation
-from testbed.services import replication
+from testbed.services import nodes, replication
 from testbed.services.clients import redis
 from testbed.services.databases import lost_writes
 from testbed.services.group import ENTRIES, POLL_SECONDS, START_SECONDS, Group
@@ -22,6 +22,7 @@ from testbed.services.workload import REPLICAS, Pod, Workload, host_volumes, unt
 
 PER_SECOND = 5
 COPY_SECONDS, STALL_SECONDS, STATUS_POLL_SECONDS = 30, 25, 10
+DELAY_SECONDS, PEERS_SECONDS = 30, 5
 LEADER_GROUP, VOLUMES = ("--topology=leader", *replication.OPTIONS), "--storage=1Gi"
 DEFAULT_RING = "default.habitat.sh/ring"
 COMMANDS = {"undo": "kubectl rollout undo", "move": "kubectl delete pod", "start-empty": "habitat-webhook switchover"}
@@ -132,6 +133,24 @@ def _move(run: Run, result: Result, options: tuple[str, ...], setting: str, way:
         _leave_stall(run, group, result, old, way, group.workload.address("-leader"))
 
 
+def _move_without_controllers(run: Run, result: Result) -> None:
+    """Start the first moved container while no controller can see it, as in an outage of the API server."""
+    group = _start(run, *LEADER_GROUP)
+    workload = group.workload
+    delay = {"name": "delay", "image": workload.container["image"], "command": ["/bin/sleep", str(DELAY_SECONDS)]}
+    with _judged(group, result) as old:
+        workload.annotations["habitat.sh/group"] = "other"
+        workload.spec["template"]["spec"]["initContainers"] = [delay]
+        workload.apply()
+        until("status to report the stall", lambda: _advice(run), 60, POLL_SECONDS)
+        until("the new pod's address", lambda: all(pod.address for pod in group.pods()), 60, POLL_SECONDS)
+        time.sleep(PEERS_SECONDS)
+        with nodes.without_controllers(run):
+            assert sum("running" in pod.container["state"] for pod in group.pods()) == REPLICAS, "it started too early"
+            time.sleep(DELAY_SECONDS + STALL_SECONDS)
+        _leave_stall(run, group, result, old, "undo", workload.address("-leader"))
+
+
 def _standalone_to_leader(run: Run, result: Result) -> None:
     group = _start(run, VOLUMES, replicas=1)
     address = group.workload.address()  # A standalone pod has no other Service.
@@ -198,6 +217,10 @@ _ROLLING: dict[str, Attempt] = {
 }
 SCENARIOS = [
     Scenario(f"edit/{name}", [f"edit/{name}"], functools.partial(_repeat, attempt=attempt), batch=batch, grouped=True)
-    for batch, attempts in ((Batch("edits that stall"), _STALLING), (Batch("edits that roll out"), _ROLLING))
+    for batch, attempts in (
+        (Batch("edits that stall"), _STALLING),
+        (Batch("edits that roll out"), _ROLLING),
+        (Batch("edits without controllers"), {"deployment/group/no-controller": _move_without_controllers}),
+    )
     for name, attempt in attempts.items()
 ]

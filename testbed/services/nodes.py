@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 
 from testbed.node.cluster import NodeCluster
-from testbed.node.installation import NAMESPACE, Installation
+from testbed.node.installation import DEPLOYMENTS, NAMESPACE, Installation
 from testbed.node.nodes import Worker
 from testbed.services.product import Product
 from testbed.services.results import report
@@ -56,6 +56,24 @@ def reserved(product: Product) -> Iterator[None]:
 
 def controllers(product: Product) -> list[Pod]:
     return [Pod(raw) for raw in Installation(product.cluster, 0.0).pods("controller").values()]
+
+
+def _scale_controllers(product: Product, replicas: int) -> None:
+    deployment = f"deployment/{DEPLOYMENTS['controller']}"
+    product.cluster.kubectl("scale", "-n", NAMESPACE, deployment, f"--replicas={replicas}")
+    until(f"{replicas} controllers", lambda: len(controllers(product)) == replicas, poll=1)
+    if replicas:
+        product.wait_until_running()
+
+
+@contextlib.contextmanager
+def without_controllers(run: Run) -> Iterator[None]:
+    """Stop both controllers during the block, once all scenarios of the batch have entered it."""
+    try:
+        run.member.together(lambda: _scale_controllers(run.product, 0))
+        yield
+    finally:
+        run.member.together(lambda: _scale_controllers(run.product, 2))
 
 
 def _move_active_controller(product: Product) -> None:

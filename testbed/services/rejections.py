@@ -4,21 +4,26 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import signal
 import time
 from collections.abc import Callable, Iterator
 
 from testbed.node.network import POD_ADDRESSES
 from testbed.services import containers, nodes
-from testbed.services.group import Group, Setup
+from testbed.services.group import Group, Setup, repeat
 from testbed.services.packages import POSTGRESQL, RECONFIGURING_REDIS
 from testbed.services.product import Product
 from testbed.services.results import Result
 from testbed.services.scenario import Batch, Run, Scenario
-from testbed.services.workload import until
+from testbed.services.workload import Pod, until
+from webhook.rings.leaders.timings import SUSPICION
 
 REJECTED_SECONDS, PER_SECOND = 120, 2
 RESTART_AT_SECONDS = (40, 70)
 """First the standby takes over, and then a controller that has never reached the group."""
+
+RESTART_SECONDS, OBSERVE_SECONDS = 15, 30
+"""The time for a Supervisor to restart and adopt its service, and for a mistake of the controller to show."""
 
 Firewall = Callable[[Group], contextlib.AbstractContextManager[object]]
 
@@ -78,6 +83,57 @@ def _run(run: Run, setup: Setup) -> None:
         run.member.end_try()
 
 
+@contextlib.contextmanager
+def _supervisor_down(pod: Pod) -> Iterator[None]:
+    """End a Supervisor, and keep its launcher from starting the next one during the block."""
+    containers.kill(pod, "hab-launch", signal.SIGSTOP)
+    try:
+        containers.kill(pod, "hab-sup", signal.SIGHUP)
+        yield
+    finally:
+        containers.kill(pod, "hab-launch", signal.SIGCONT)
+
+
+def _restart_before_the_lease_moves(run: Run, group: Group) -> None:
+    """Let the members suspect their leader, so that the standby sees a held election."""
+    with _supervisor_down(group.workload.leader()):
+        time.sleep(SUSPICION)
+    time.sleep(RESTART_SECONDS)
+    run.member.together(lambda: _replace_active_controller(run.product))
+
+
+def _restart_behind_firewall(_: Run, group: Group) -> None:
+    with FIREWALLS["reset-leader"](group):
+        time.sleep(RESTART_SECONDS)
+        containers.kill(group.workload.leader(), "hab-sup", signal.SIGHUP)
+        time.sleep(RESTART_SECONDS)
+
+
+def _restart_as_firewall_appears(_: Run, group: Group) -> None:
+    with contextlib.ExitStack() as rules:
+        with _supervisor_down(group.workload.leader()):
+            time.sleep(3)
+            rules.enter_context(FIREWALLS["reset-leader"](group))
+        time.sleep(RESTART_SECONDS)
+
+
+def _keeps_leader(run: Run, group: Group, result: Result, restart: Callable[[Run, Group], None]) -> None:
+    time.sleep(nodes.STANDBY_SECONDS)
+    leader = group.workload.leader()
+    with group.writes(PER_SECOND) as result.traffic:
+        restart(run, group)
+        time.sleep(OBSERVE_SECONDS)
+    group.judge_recovery(result)
+    result.require_no_failed_request()
+    result.require(group.workload.leader().uid == leader.uid, "the leader has changed")
+
+
+def _restart_scenario(name: str, restart: Callable[[Run, Group], None]) -> Scenario:
+    attempt = functools.partial(_keeps_leader, restart=restart)
+    run = functools.partial(repeat, name=name, setup=_SETUPS["rejected/redis"], attempt=attempt)
+    return Scenario(name, [name], run, batch=Batch(name.rpartition("/")[0]), grouped=True)
+
+
 _SETUPS = {
     "rejected/redis": Setup(RECONFIGURING_REDIS, requests_cpu=True),
     "rejected/postgresql": Setup(POSTGRESQL, volumes=True, requests_cpu=True),
@@ -85,4 +141,8 @@ _SETUPS = {
 SCENARIOS = [
     Scenario(name, [f"{name}/{f}" for f in FIREWALLS], functools.partial(_run, setup=setup), batch=Batch("rejected"))
     for name, setup in _SETUPS.items()
+] + [
+    _restart_scenario("leader-stays/lease-moves", _restart_before_the_lease_moves),
+    _restart_scenario("leader-stays/firewall/before", _restart_behind_firewall),
+    _restart_scenario("leader-stays/firewall/during", _restart_as_firewall_appears),
 ]

@@ -8,12 +8,10 @@ import signal
 import time
 from collections.abc import Iterator
 
-from testbed.node.installation import DEPLOYMENTS, NAMESPACE
 from testbed.services import containers, nodes, replication
 from testbed.services.clients import redis
 from testbed.services.group import POLL_SECONDS, START_SECONDS, Group, Setup, repeat
 from testbed.services.packages import POSTGRESQL, REDIS
-from testbed.services.product import Product
 from testbed.services.results import Result
 from testbed.services.scenario import Batch, Run, Scenario
 from testbed.services.workload import Pod, until
@@ -44,22 +42,11 @@ def _frozen(pod: Pod) -> Iterator[None]:
             containers.kill(pod, number=signal.SIGCONT)
 
 
-def _scale_controllers(product: Product, replicas: int) -> None:
-    deployment = f"deployment/{DEPLOYMENTS['controller']}"
-    product.cluster.kubectl("scale", "-n", NAMESPACE, deployment, f"--replicas={replicas}")
-    until(f"{replicas} controllers", lambda: len(nodes.controllers(product)) == replicas, START_SECONDS, POLL_SECONDS)
-    if replicas:
-        product.wait_until_running()
-
-
 @contextlib.contextmanager
 def _without_controllers(run: Run) -> Iterator[None]:
-    try:
-        run.member.together(lambda: _scale_controllers(run.product, 0))
+    with nodes.without_controllers(run):
         yield
         time.sleep(NO_CONTROLLER_SECONDS)
-    finally:
-        run.member.together(lambda: _scale_controllers(run.product, 2))
 
 
 def _kill(run: Run, group: Group, result: Result, *, case: str, controllers: bool) -> None:
