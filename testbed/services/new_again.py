@@ -16,7 +16,7 @@ from testbed.services.results import Result
 from testbed.services.scenario import Run, Scenario
 from testbed.services.workload import Pod, Workload, host_volumes, until
 
-WITHOUT_SECRET, WITH_APPENDONLY = "5e1d6617", ("2abf734c", "699f5069", "69c80f48", "7900565e", "204d4028")
+WITHOUT_SECRET, WITH_APPENDONLY = "5e1d6617", ("2abf734c", "699f5069", "69c80f48", "7900565e", "204d4028", "b77fff5e")
 COMMITS = (WITHOUT_SECRET, "2baf9306", *WITH_APPENDONLY)
 _OWN_VALUE = "300"
 _PER_SECOND = 2

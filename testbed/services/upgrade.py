@@ -24,7 +24,18 @@ from testbed.services.scenario import Batch, Run, Scenario
 from testbed.services.web import requests
 from testbed.services.workload import LEADER, Pod, Workload, until
 
-COMMITS = ("d957f710", "7f94014b", "5e1d6617", "2baf9306", "2abf734c", "699f5069", "69c80f48", "7900565e", "204d4028")
+COMMITS = (
+    "d957f710",
+    "7f94014b",
+    "5e1d6617",
+    "2baf9306",
+    "2abf734c",
+    "699f5069",
+    "69c80f48",
+    "7900565e",
+    "204d4028",
+    "b77fff5e",
+)
 """The commits from which the upgrade is tested."""
 NODE_OPERATIONS = ("node-failure", "held-election")
 HOLD_CANDIDATE = "z" * 32
