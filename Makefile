@@ -1,4 +1,4 @@
-# Run `make` to list the targets. You need make and Python 3.11 or newer. Everything else is installed into .venv, or,
+# Run `make` to list the targets. You need make and Python (see README.md). Everything else is installed into .venv, or,
 # for the control plane, into the user's cache folder.
 #
 #   make PYTHON=python3.12 test     another interpreter

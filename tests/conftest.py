@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
-from hypothesis import HealthCheck, settings
+from hypothesis import HealthCheck, given, settings, strategies
 
 from testbed.controlplane.cache import GUARD_VARIABLE
 from testbed.controlplane.programs import ensure_binaries
@@ -105,6 +105,9 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 
 def pytest_collection_finish() -> None:
     """Keep what lives until the end, such as thousands of tests, out of each garbage collection."""
+    # At its first use, Hypothesis asks the collector who holds its generator, and frozen objects are not searched
+    # (hypothesis/internal/entropy.py, `register_random`).
+    given(strategies.none())(lambda _: None)()
     gc.freeze()
 
 

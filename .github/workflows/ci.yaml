@@ -38,6 +38,27 @@ jobs:
           SUITES: ${{ matrix.suite }}
           KUBERNETES: ${{ matrix.kubernetes }}
 
+  # The README's commands, as a user who is not root.
+  python:
+    name: Python ${{ matrix.python }}
+    strategy:
+      fail-fast: false
+      matrix:
+        python: ["3.11", "3.12", "3.13", "3.14"] # `make docs` writes these from pyproject.toml
+    runs-on: ubuntu-24.04
+    timeout-minutes: 40
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
+        with:
+          python-version: ${{ matrix.python }}
+      - run: make run ONCE=1
+      - run: make test
+
   packages:
     runs-on: ubuntu-24.04
     timeout-minutes: 30

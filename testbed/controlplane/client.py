@@ -247,13 +247,11 @@ class Cluster:
         name = created["metadata"]["name"]
         path = f"/api/v1/namespaces/{name}"
 
-        def takes_pods() -> bool:
-            with contextlib.suppress(KubectlError):  # until its service account exists, it refuses every pod
-                return bool(self.administer("GET", f"{path}/serviceaccounts/default"))
-            return False
+        def takes_pods() -> bool:  # until its service account exists, it refuses every pod
+            return bool(self.administer("GET", f"{path}/serviceaccounts/default"))
 
         try:
-            self.wait(f"the service account of {name}", takes_pods)
+            wait_for(f"the service account of {name}", takes_pods, retry_on=(KubectlError,))
             yield name
         finally:
             self._discard_namespace(created)
@@ -290,20 +288,25 @@ def _connection_pool(url: str, context: ssl.SSLContext) -> urllib3.HTTPConnectio
     return urllib3.connection_from_url(url, ssl_context=context, timeout=REQUEST_SECONDS, maxsize=16)
 
 
-def wait_for(what: str, attempt: Callable[[], T | None], *, seconds: float = 60) -> T:
+def wait_for(
+    what: str, attempt: Callable[[], T | None], *, seconds: float = 60, retry_on: tuple[type[Exception], ...] = ()
+) -> T:
     """Call `attempt` until its result is true, and return that result.
 
     The polling slows down from a hundred to ten times a second. Raises a WaitError that names `what` and the last
-    result.
+    result, or the last error of a type in `retry_on`.
     """
     deadline, pause = time.monotonic() + seconds, POLL_SECONDS / 10
     while True:
         started = time.monotonic()
-        result = attempt()
-        if result:
-            return result
+        try:
+            if result := attempt():
+                return result
+            last = f"result was {result!r}"
+        except retry_on as error:
+            last = f"error was: {error}"
         if time.monotonic() > deadline:
-            raise WaitError(f"timed out after {seconds:.0f} s waiting for {what}; the last result was {result!r}")
+            raise WaitError(f"timed out after {seconds:.0f} s waiting for {what}; the last {last}")
         # An attempt that runs kubectl must leave the CPU to the programs that it waits for.
         time.sleep(max(pause, min(time.monotonic() - started, 5 * pause)))
         pause = min(2 * pause, POLL_SECONDS)

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 
 from testbed import ROOT
 from testbed.controlplane import config
-from testbed.controlplane.client import Access, Cluster, WaitError, wait_for
+from testbed.controlplane.client import Access, Cluster, KubectlError, WaitError, wait_for
 from testbed.controlplane.pki import Authority, signing_key
 from testbed.controlplane.ports import LOOPBACK, ReservedPort
 from testbed.controlplane.processes import Process, ProcessError, tail
@@ -55,33 +55,22 @@ class RunningControlPlane(Cluster):
 
     def wait_until_ready(self, *, while_waiting: Callable[[], None] | None = None) -> None:
         """Wait until /readyz succeeds. Raises ProcessError as soon as one of the programs exits."""
-        wait_for(
-            "the API server's /readyz", self._with_process_checks(self._ready, while_waiting), seconds=START_SECONDS
-        )
+        self._wait("the API server's /readyz", lambda: bool(self.administer("GET", "/readyz")), while_waiting)
 
     def wait_until_usable(self, nodes: int, *, while_waiting: Callable[[], None] | None = None) -> None:
         """Wait until all nodes accept pods, and the namespace `default` has its service account."""
-        usable = self._with_process_checks(lambda: self._usable(nodes), while_waiting)
-        wait_for(f"{nodes} ready nodes and the service account default/default", usable, seconds=START_SECONDS)
+        what = f"{nodes} ready nodes and the service account default/default"
+        self._wait(what, lambda: self._usable(nodes), while_waiting)
 
-    def _with_process_checks(
-        self, attempt: Callable[[], bool], while_waiting: Callable[[], None] | None
-    ) -> Callable[[], bool]:
+    def _wait(self, what: str, attempt: Callable[[], bool], while_waiting: Callable[[], None] | None) -> None:
         def watched() -> bool:
             if while_waiting is not None:
                 while_waiting()
             for process in self.processes.values():
                 process.check()
-            # Connection errors are expected until the API server listens.
-            with contextlib.suppress(OSError):
-                return attempt()
-            return False
+            return attempt()
 
-        return watched
-
-    def _ready(self) -> bool:
-        status, _ = self.request("GET", "/readyz")
-        return status == 200
+        wait_for(what, watched, seconds=START_SECONDS, retry_on=(ConnectionError, KubectlError))
 
     def _usable(self, count: int) -> bool:
         status, _ = self.request("GET", "/api/v1/namespaces/default/serviceaccounts/default")

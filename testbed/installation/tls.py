@@ -35,6 +35,7 @@ class CertificateFiles:
     def client(self) -> ssl.SSLContext:
         """Return a client context that trusts this CA, as the API server does through caBundle."""
         context = ssl.create_default_context(cafile=str(self.ca))
+        context.verify_flags |= ssl.VERIFY_X509_STRICT  # the default since Python 3.13
         context.set_alpn_protocols(["h2", "http/1.1"])  # as Go's client offers
         return context
 

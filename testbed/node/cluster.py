@@ -20,7 +20,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from testbed.controlplane.cache import ProgramError
-from testbed.controlplane.client import Access, Cluster, WaitError
+from testbed.controlplane.client import Access, Cluster, KubectlError, WaitError, wait_for
 from testbed.controlplane.config import etcd_flags, write_kubeconfig
 from testbed.controlplane.pki import Authority
 from testbed.controlplane.processes import tail
@@ -192,12 +192,10 @@ def _wait_for_path(control_plane: Node, path: str, program: str) -> None:
     """Wait until the API server serves a path. Raises NodeError with the log of the program that is responsible."""
 
     def is_served() -> bool:
-        with contextlib.suppress(OSError):  # The API server does not listen yet.
-            return control_plane.cluster.request("GET", path)[0] == 200
-        return False
+        return bool(control_plane.cluster.administer("GET", path))
 
     try:
-        control_plane.cluster.wait(path, is_served, seconds=READY_SECONDS)
+        wait_for(path, is_served, seconds=READY_SECONDS, retry_on=(OSError, KubectlError))
     except WaitError as error:
         raise NodeError(f"{error}. The end of {program}'s log:\n{tail(control_plane.machine.log(program))}") from None
 

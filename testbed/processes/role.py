@@ -71,11 +71,9 @@ class RoleProcess:
 
         def attempt() -> bool:
             self.check()
-            with contextlib.suppress(OSError):  # If the process has just exited, the next check reports it.
-                return condition()
-            return False
+            return condition()
 
-        wait_for(what, attempt)
+        wait_for(what, attempt, retry_on=(OSError,))  # If the process has just exited, the next check reports it.
 
     def wait_ready(self) -> None:
         self.wait_until(f"/readyz of habitat-webhook {self.role}", lambda: self.get("/readyz")[0] == 200)

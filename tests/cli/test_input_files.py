@@ -105,10 +105,12 @@ def test_syntax_error_names_its_cause(cause: str) -> None:
     assert expected in error_message(inject(text))
 
 
-def test_trailing_comma_in_a_json_file_is_reported(tmp_path: Path) -> None:
-    (tmp_path / "a.json").write_text('{"kind": "A",\n "a": 1,\n}')
-    message = "a.json:3:1: not JSON: Expecting property name enclosed in double quotes; remove the comma above it"
-    assert message in run("inject", tmp_path).stderr
+@pytest.mark.parametrize("text", ['{"kind": "A",\n "a": 1, }', '{"kind": "A",\n "a": [1,]}'])
+def test_trailing_comma_in_a_json_file_is_reported(tmp_path: Path, text: str) -> None:
+    (tmp_path / "a.json").write_text(text)
+    message = run("inject", tmp_path).stderr
+    assert "a.json:2:" in message
+    assert "; remove the comma before the closing bracket" in message
 
 
 def test_whole_float_becomes_an_integer_as_in_kubectl() -> None:

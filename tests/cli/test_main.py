@@ -14,6 +14,7 @@ from typing import Any
 
 import click
 import pytest
+from click.shell_completion import ShellComplete
 from click.testing import CliRunner
 
 from testbed.processes.command_line import DEPLOYMENT, SCRIPTS, run
@@ -191,3 +192,9 @@ def test_completion_for_kubectl_lists_candidates_and_a_directive(
     assert complete("annotations", "ring") == ["ring", "ring-key", ":4"]
     assert complete("explain", "-o", "") == ["text", "json", ":4"]
     assert complete("status", "--kubeconfig", "") == [":0"], "kubectl completes files itself"
+
+
+@pytest.mark.parametrize("words", ["new", "image", "image x --output", "new x --from", "install --policy", "inject"])
+def test_completion_offers_paths_wherever_one_is_allowed(words: str) -> None:
+    candidates = ShellComplete(cli, {}, "habitat-webhook", "").get_completions(words.split(), "resu")
+    assert [candidate.type for candidate in candidates] in (["file"], ["dir"])

@@ -90,6 +90,7 @@ def peak(call: Callable[[], Any]) -> int:
 
 
 def peak_of_one_run(call: Callable[[], Any]) -> int:
+    gc.collect()  # This empties the free lists. Objects that earlier tests have left there would not be counted.
     gc.disable()
     try:
         return allocated(call)[2]

@@ -169,10 +169,10 @@ def _wait_until_called(cluster: Cluster, progress: Progress) -> None:
 
     def is_called() -> bool:
         progress.tick()
-        injects = "habitat.sh/injected" in cluster.run_kubectl(*create, input=valid_pod).stdout
+        injects = "habitat.sh/injected" in cluster.kubectl(*create, input=valid_pod)
         return injects and cluster.run_kubectl(*create, input=invalid_deployment).returncode != 0
 
-    wait_for("the API server to call the webhook", is_called, seconds=_WAIT_SECONDS)
+    wait_for("the API server to call the webhook", is_called, seconds=_WAIT_SECONDS, retry_on=(KubectlError,))
 
 
 def _remove(account_objects: InstalledRole) -> None:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from testbed.controlplane.client import KubectlError, WaitError, existing_cluster
+from testbed.controlplane.client import KubectlError, WaitError, existing_cluster, wait_for
 from testbed.controlplane.programs import ASSETS_VARIABLE, kubernetes_version
 from testbed.kubelet.nodes import POD_ADDRESSES
 
@@ -112,6 +112,11 @@ def test_kubectl_error_includes_its_output(cluster: Cluster) -> None:
     with pytest.raises(KubectlError, match=r'kubectl get gremlins failed with exit code 1:\n.*"gremlins"'):
         cluster.kubectl("get", "gremlins")
     assert '"gremlins"' in cluster.kubectl("get", "gremlins", check=False)
+
+
+def test_wait_error_names_the_last_error(tmp_path: Path) -> None:
+    with pytest.raises(WaitError, match=r"the last error was: .*No such file"):
+        wait_for("a file", (tmp_path / "missing").read_text, seconds=0, retry_on=(OSError,))
 
 
 def test_wait_error_names_the_condition_and_the_last_result(cluster: Cluster) -> None:

@@ -18,7 +18,7 @@ from webhook.common.runtime.errors import CommandError
 from webhook.common.runtime.terminal import note
 from webhook.inject.annotations.kinds import CHANNEL, IDENT
 from webhook.packages.images.cache import user_cache
-from webhook.packages.images.habitat.builder_client import BuilderClient, BuilderError
+from webhook.packages.images.habitat.builder_client import BuilderClient, BuilderError, UnreachableError
 from webhook.packages.images.habitat.builder_depot import Depot, download_folder
 from webhook.packages.images.habitat.builder_lookup import find_latest
 from webhook.packages.images.habitat.errors import PackageError
@@ -32,6 +32,10 @@ from webhook.packages.images.habitat.sources import Sources
 from webhook.packages.images.habitat.unpack import SizeLimit
 
 DEFAULT_MAX_GIB = 50
+
+_WITHOUT_THIS_BUILDER = (
+    "To use another Builder, set HAB_BLDR_URL. To work without one, name a .hart file, or a folder of them with --from"
+)
 
 
 def _parse_package(text: str) -> str | Path:
@@ -51,7 +55,7 @@ def _parse_package(text: str) -> str | Path:
 
 
 package_options = combine_options(
-    click.argument("package", metavar="PACKAGE", callback=parsed_by(_parse_package)),
+    click.argument("package", metavar="PACKAGE", type=click.Path(readable=False), callback=parsed_by(_parse_package)),
     click.option(
         "--channel",
         default="",
@@ -175,5 +179,7 @@ def package_errors() -> Iterator[None]:
     except OSError as error:
         advice = "; free some, or set XDG_CACHE_HOME to a folder that has more" if error.errno == errno.ENOSPC else ""
         raise CommandError(f"{error}{advice}") from None
+    except UnreachableError as error:
+        raise CommandError(f"{error}. {_WITHOUT_THIS_BUILDER}") from None
     except (PackageError, BuilderError) as error:
         raise CommandError(str(error)) from None

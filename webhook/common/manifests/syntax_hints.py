@@ -7,6 +7,7 @@ from collections.abc import Callable, Mapping
 
 _NO_BREAK_SPACE = "\u00a0"
 _UNQUOTED_IPV6 = re.compile(r"[\[{,:]\s*::")
+_TRAILING_COMMA = re.compile(r",\s*[}\]]")
 
 _HELM_HINT = "this looks like a Helm template; render it first with `helm template`"
 _LINE_HINTS: Mapping[str, Callable[[str], bool]] = {
@@ -40,6 +41,7 @@ def json_hint(text: str, position: int) -> str:
     """Return a hint for a JSON syntax error at a position, or "" if the cause is unknown."""
     if text.startswith(_C_COMMENTS, position):
         return "JSON has no comments: remove it"
-    if text[position : position + 1] in {"}", "]"} and text[:position].rstrip().endswith(","):
-        return "remove the comma above it"
+    # Python 3.13 reports a trailing comma itself, and earlier versions report the bracket after it.
+    if any(_TRAILING_COMMA.match(text, start) for start in (position, len(text[:position].rstrip()) - 1)):
+        return "remove the comma before the closing bracket"
     return yaml_hint(text, text.count("\n", 0, position))

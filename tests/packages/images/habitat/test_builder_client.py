@@ -93,7 +93,7 @@ def test_url_with_a_path_is_the_api_root(builder: FakeBuilder) -> None:
 
 @pytest.mark.parametrize("url", ["https://bldr..example.com", "https://[::1", "http://127.0.0.1/ü"])
 def test_address_that_cannot_be_used_is_an_error(url: str) -> None:
-    assert error_of(BuilderClient(url)) == f"{url} is not a valid address; check it"
+    assert error_of(BuilderClient(url)) == f"Builder at {url} is not a valid address; check it"
 
 
 @pytest.mark.parametrize("supports_listing", [True, False])
@@ -212,7 +212,9 @@ def test_unreachable_address_is_reported(monkeypatch: pytest.MonkeyPatch) -> Non
     with socket.socket() as taken:
         taken.bind(("127.0.0.1", 0))  # and nothing listens
         url = f"http://127.0.0.1:{taken.getsockname()[1]}"
-        assert error_of(BuilderClient(url)) == f"{url} does not respond (Connection refused); try again later"
+        assert (
+            error_of(BuilderClient(url)) == f"Builder at {url} does not respond (Connection refused); try again later"
+        )
     with scripted(lambda request: request.send(403, b"")) as refusing:
         assert "returned 403 Forbidden; check the address of Builder" in error_of(BuilderClient(refusing.url))
     monkeypatch.setattr(socket, "getaddrinfo", Mock(side_effect=socket.gaierror(socket.EAI_NONAME, "unknown")))

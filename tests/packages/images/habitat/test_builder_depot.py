@@ -64,6 +64,13 @@ def test_persistent_download_failure_is_reported(depot, cache):
     assert not [file for file in cache.rglob("*") if file.is_file()]
 
 
+@pytest.mark.parametrize("command", [("new", "--offline"), ("image", "--output=-")])
+def test_builder_that_does_not_respond_is_named_with_its_alternatives(command):
+    with scripted(Request.hang_up) as builder:
+        message = run(*command, "core/consul", HAB_BLDR_URL=builder.url).stderr
+    assert all(part in message for part in (f"Builder at {builder.url} does not respond", "HAB_BLDR_URL", "--from"))
+
+
 def test_token_is_not_sent_to_other_hosts(depot):
     with scripted(lambda request: request.send(200, b"")) as other:
         depot.download_faults = [lambda request: request.send(302, b"", Location=f"{other.url}/redis.hart")] * 1000

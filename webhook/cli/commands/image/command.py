@@ -69,7 +69,12 @@ def _check_host(text: str) -> str:
 
 
 @click.command(cls=Command, epilog=_EPILOG)
-@click.option("--output", metavar="FILE", help="Write the image to an archive, or to standard output with -.")
+@click.option(
+    "--output",
+    type=click.Path(readable=False, allow_dash=True),
+    metavar="FILE",
+    help="Write the image to an archive, or to standard output with -.",
+)
 @click.option(
     "--push",
     "destination",

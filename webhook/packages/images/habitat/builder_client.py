@@ -71,6 +71,10 @@ class NoReleaseError(BuilderError):
     """The channel has no release of the package, or the token does not permit reading it."""
 
 
+class UnreachableError(BuilderError):
+    """No usable response has arrived from Builder."""
+
+
 class BuilderClient:
     """A client for one Builder instance.
 
@@ -297,7 +301,8 @@ class BuilderClient:
         raise self.status_error(response)
 
     def connection_error(self, error: HttpRequestError) -> BuilderError:
-        return BuilderError(f"{self.url} {error}; {error.advice or 'try again later'}", transient=not error.advice)
+        advice = error.advice or "try again later"
+        return UnreachableError(f"Builder at {self.url} {error}; {advice}", transient=not error.advice)
 
     def status_error(self, response: Response) -> BuilderError:
         """Return the error for a response with an unexpected status."""
