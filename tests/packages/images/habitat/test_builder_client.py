@@ -156,7 +156,7 @@ def test_lasting_failure_is_reported_and_delays_no_other_package(
         (b"", INVALID_RESPONSE.format("is not JSON")),
         (b"[" * 100_000, INVALID_RESPONSE.format("is not JSON")),
         (b"[" + b"{}," * http.MAX_JSON_VALUES + b"{}]", INVALID_RESPONSE.format("has too many values")),
-        (b" " * (http.MAX_RESPONSE_BYTES + 1), "URL sent a response that is too large; check the address"),
+        (b" " * (http.MAX_RESPONSE_BYTES + 1), "Builder at URL sent a response that is too large; check the address"),
         ([], INVALID_RESPONSE.format("names no release")),
         ({"ident": None}, INVALID_RESPONSE.format("names no release")),
         ({"ident": IDENT | {"release": 20260101000000.5}}, INVALID_RESPONSE.format("names no release")),
