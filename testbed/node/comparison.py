@@ -1,4 +1,4 @@
-"""Compare what a service finds in a hardened pod with what it finds in a root pod of the same image.
+"""Compare what a service finds in a hardened pod with a root pod of the same image, and after a restart.
 
 `observe.sh` reports that. `make test-node` compares a few pods, and `make test-services` all of them.
 """
@@ -89,3 +89,14 @@ def facts_in(log: str) -> dict[str, str]:
 def differences(found: Mapping[str, str], of_root: Mapping[str, str]) -> list[str]:
     names = sorted(name for name in {*found, *of_root} if found.get(name) != of_root.get(name))
     return [f"{name} is {found.get(name)}, and for root {of_root.get(name)}" for name in names]
+
+
+def faults_after_restart(found: Mapping[str, str], starts: int) -> list[str]:
+    """Return how the files of a hardened pod differ from those that its last container has left."""
+    kept = ("/hab/svc/web/var/left/data/file",)
+    gone = ("/hab/svc/web/var/left.pid", "/tmp/left.pid", "/hab/svc/web/static/installed")
+    faults = [f"{name} was erased" for name in kept if name not in found]
+    faults += [f"{name} exists" for name in gone if name in found]
+    if found.get("starts-in-var") != str(starts):
+        faults.append(f"var has the lines of {found.get('starts-in-var')} starts instead of {starts}")
+    return faults

@@ -188,9 +188,8 @@ def _installed_product(
     upgrades += [first.BEFORE_STAND_INS for scenario in scenarios if "binds/first/upgrade" in scenario.operations]
     upgrades += [config_sources.BEFORE_REPORTS for scenario in scenarios if scenario.name == config_sources.UPGRADE]
     upgrades += [bind_restarts.BEFORE_SAVED_STATE for s in scenarios if "binds/upgrade" in s.operations]
-    upgrades += [
-        hardening.RELEASES["0.5.0"] for s in scenarios if s.name.startswith(("hardened/upgrade", "installation/move"))
-    ]
+    upgrades += [hardening.RELEASES["0.6.0"] for s in scenarios if s.name.startswith("hardened/upgrade")]
+    upgrades += [hardening.RELEASES["0.5.0"] for s in scenarios if s.name == "installation/move"]
     for commit in upgrades:
         cached_image(tree_of(commit))
     if upgrades or not arguments.reuse:

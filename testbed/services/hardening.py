@@ -32,7 +32,7 @@ from testbed.services.workload import REPLICAS, Pod, host_volumes, until
 
 SERVE_SECONDS = 20
 """The time in which a restarted container must serve."""
-RELEASES = {"0.4.0": "7900565e", "0.5.0": "204d4028"}
+RELEASES = {"0.5.0": "204d4028", "0.6.0": "b77fff5e"}
 DELAY_SECONDS = 1
 """A pod may be Ready this much later than with those releases."""
 
@@ -97,7 +97,11 @@ def _compare(run: Run, event: str, cases: Cases, seconds: Mapping[str, float], s
         result.require(seconds[name] <= SERVE_SECONDS, f"{name} does not serve within {SERVE_SECONDS} s")
         result.require(facts[name].get("starts") == str(starts), f"the data of {name} is not that of {starts} starts")
         root = next(other for other, (image, pod) in cases.items() if (image, pod.user) == (kind, comparison.ROOT))
-        for text in comparison.differences(facts[name], facts[root]):
+        if starts > 1 and case.user != comparison.ROOT:
+            faults = comparison.faults_after_restart(facts[name], starts)
+        else:
+            faults = comparison.differences(facts[name], facts[root])
+        for text in faults:
             is_unreadable = case.user == "1000" and text.startswith(("/hab/svc/web/var/", "/hab/svc/web/static/"))
             result.require(is_unreadable and " is None," in text, f"{name}: {text}")
         run.record(result)
@@ -193,7 +197,7 @@ def _releases(run: Run, program: str) -> None:
 
 def _upgrade(run: Run, package: str) -> None:
     """Take a database of the last release through an upgrade, a rollout, and the kill of its leader."""
-    product, tree, database = run.product, tree_of(RELEASES["0.5.0"]), database_of(package)
+    product, tree, database = run.product, tree_of(RELEASES["0.6.0"]), database_of(package)
     run.member.together(lambda: product.install(tree))
     workload = run.new(package, "--topology=leader", "--storage=1Gi", "--restricted", tree=tree)
     run.cleanup.enter_context(host_volumes(workload, run.scratch, 0o777))

@@ -102,3 +102,21 @@ def test_warnings_agree_with_what_real_nodes_do(name: str) -> None:
     decision = review_workload(with_fields(case.pod, **case.container)).decision
     codes = set(decision.warning_codes) - {kind.code for kind in PodWarning}
     assert (decision.problems, codes) == ((), {warning.code for warning in case.warnings})
+
+
+@pytest.mark.parametrize(
+    ("paths", "security", "is_reported"),
+    [
+        (["var/db"], {}, True),
+        (["data/a/b"], {"readOnlyRootFilesystem": True}, True),
+        (["var/db", "var"], {}, False),
+        (["var/db"], {"runAsUser": 42}, False),
+        (["config/tls"], {}, False),
+    ],
+)
+def test_folder_that_a_mount_leaves_to_root_is_reported(paths, security, is_reported):
+    mounts = [{"name": "own", "mountPath": f"/hab/svc/web/{path}"} for path in paths]
+    manifest = with_fields(
+        {"volumes": [{"name": "own", "emptyDir": {}}]}, volumeMounts=mounts, securityContext=security
+    )
+    assert ("can leave that to root" in str(review_workload(manifest))) is is_reported

@@ -171,6 +171,9 @@ CASES: dict[str, dict[str, Any]] = {
     "capabilities that do not fit": with_fields(
         securityContext={"capabilities": {"add": ["IPC_LOCK"], "drop": ["KILL"]}}
     ),
+    "a volume below var": with_fields(
+        {"volumes": [{"name": "db", "emptyDir": {}}]}, volumeMounts=[{"name": "db", "mountPath": "/hab/svc/web/var/db"}]
+    ),
     "standard input": with_fields(stdin=True),
     "no license": workload(annotations={"habitat.sh/service": "web"}),
     "a flag that overrides an annotation": workload(

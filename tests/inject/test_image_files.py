@@ -1,10 +1,12 @@
-"""Test which pods get a copy of their image's files, and the scripts that make and restore it."""
+"""Test which pods get a copy of their image's files, and the scripts that make and clean it."""
 
 from __future__ import annotations
 
+import contextlib
 import os
 import re
 import shutil
+import socket
 import stat
 import subprocess
 import tempfile
@@ -38,7 +40,6 @@ def mounted_at(path):
     [
         pytest.param({}, {"securityContext": {}}, id="root"),
         pytest.param({"entrypoint": "custom"}, {"command": ["hab", "sup", "run", "core/redis"]}, id="no shell"),
-        pytest.param({"ready_port": "80", "license": ""}, {}, id="hab may lack the license"),
         pytest.param({}, mounted_at("/bin"), id="shell on a volume"),
         pytest.param({}, mounted_at("/hab"), id="data on a volume above"),
     ],
@@ -55,8 +56,8 @@ def test_limit_and_probes_do_not_change_what_a_hardened_pod_gets(resources, size
     context = InjectionContext(settings=EngineSettings(empty_dir_size_limit=size_limit))
     pod = patched(a_pod(with_redis(ready_port=ready_port), securityContext=GROUP_0, resources=resources), context)
     assert set(mounts(copier_of(pod)).values()) == {"habitat-sup", "habitat-svc"}
-    assert "../saved" in pod["metadata"]["annotations"][LAUNCH_SCRIPT]
-    assert ("/bin/sh" in str(pod)) is (ready_port == "auto")
+    assert pod["metadata"]["annotations"][LAUNCH_SCRIPT].startswith("#!/bin/sh\n")
+    assert copier_of(pod)["command"][0] == "/bin/sh"
 
 
 def test_pod_without_the_launch_script_gets_no_volume_for_its_state():
@@ -88,8 +89,18 @@ class Pod:
     def inject(self, files, annotations=None, **fields) -> None:
         self.manifest = patched(a_pod(annotations, **{"securityContext": READ_ONLY, **fields}))
         self.write(files)
+        self.mount("/")
         for name in mounts(copier_of(self.manifest)).values():
             (self.root / name).mkdir()
+
+    def mount(self, path) -> None:
+        escaped = str(path).replace(" ", "\\040")
+        self.write({"proc/mounts": f"/dev/vda {escaped} ext4 rw 0 0\n"})
+
+    def link(self, name, target, mode=0o555) -> None:
+        (self.root / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.root / name).symlink_to(self.root / target)
+        (self.root / target).chmod(mode)
 
     def write(self, files) -> None:
         for path, content in files.items():
@@ -97,7 +108,10 @@ class Pod:
             (self.root / path).write_text(content)
 
     def run(self, script, *arguments, folder=""):
-        words = [re.sub(r"(?<![\w$}./*])/(?=hab|tmp|dev/[ft])", f"{self.root}/", word) for word in (script, *arguments)]
+        words = [
+            re.sub(r"(?<![\w$}./*])/(?=hab|tmp|dev/[ft]|proc/mounts)", f"{self.root}/", word)
+            for word in (script, *arguments)
+        ]
         user = {"user": NOBODY, "group": NOBODY, "extra_groups": []} if os.geteuid() == 0 else {}
         for path in (self.root, *self.root.rglob("*")) if user else ():
             if path.lstat().st_uid != NOBODY:
@@ -119,7 +133,7 @@ class Pod:
                 (self.root / path).mkdir(parents=True, exist_ok=True)
                 (self.root / path).rename(self.root / f"hidden-{name}")
                 (self.root / path).symlink_to(self.root / f"habitat-{name}/current")
-        script = self.manifest["metadata"]["annotations"][LAUNCH_SCRIPT]
+        script = self.manifest["metadata"]["annotations"][LAUNCH_SCRIPT].replace("%d /)", "%d .)")  # the image's device
         # The kernel takes the times of files from a clock that advances every few milliseconds.
         result = self.run(
             f"sleep 0.02; rm -f /dev/fd; true >/dev/fd; sleep 0.02\n{entrypoint}\n{script}", folder=folder
@@ -166,20 +180,52 @@ def test_copy_has_all_files_but_those_below_a_data_volume(pod, security):
 
 @needs_linux("stat -c")
 def test_copy_gives_the_folders_the_modes_of_an_image(pod):
-    pod.inject({})
+    pod.inject({}, securityContext={"runAsUser": 42})
     for name in ("habitat-svc", "habitat-tmp"):
         (pod.root / name).chmod(0o2777)  # as with fsGroup
     pod.copy()
+    pod.start()
     assert [pod.modes()[name] for name in ("tmp", "hab/svc", "hab/svc/redis")] == ["drwxrwxrwt", *["drwxr-xr-x"] * 2]
 
 
-@needs_linux("/proc")
-def test_copy_provides_the_shell_of_the_launch_script(pod):
-    pod.inject({}, with_redis(ready_port="80"))
-    _, _, script, *arguments = copier_of(pod.manifest)["command"][4:]
-    pod.run(script, *arguments)
-    shell = pod.manifest["metadata"]["annotations"][LAUNCH_SCRIPT].splitlines()[0].removeprefix("#!")
-    assert pod.run(f"{shell} -c 'echo works'").stdout == "works\n"
+@needs_linux("stat -c")
+def test_copy_keeps_the_modes_of_the_folders_above_the_files(pod):
+    pod.inject({PAGE: "x"})
+    for name in ("hab/svc", "hab/svc/redis"):
+        (pod.root / name).chmod(0o775)
+    pod.copy()
+    pod.start()
+    assert {pod.modes()[name] for name in ("hab/svc", "hab/svc/redis")} == {"drwxrwxr-x"}
+
+
+@needs_linux("stat -c")
+def test_copy_creates_the_parents_of_a_mount_point(pod):
+    pod.inject({}, securityContext=GROUP_0, **mounted_at("/hab/svc/redis/var/a b/db"))
+    pod.copy()
+    assert "hab/svc/redis/var/a b" in pod.entries()
+
+
+@pytest.mark.parametrize(
+    ("size", "fields"),
+    [
+        (1_200_000, {}),
+        (3_000_000, {"securityContext": GROUP_0}),
+        (5_000_000, mounted_at("/hab/svc/redis/static/media")),
+    ],
+)
+@needs_linux("stat -c")
+def test_copy_has_the_page_beside_large_media(pod, size, fields):
+    page = "hab/svc/redis/static/index.html"
+    pod.inject({page: "x", "hab/svc/redis/static/media/film": "x" * size}, resources=LIMITED, **fields)
+    assert (pod.copy(), pod.files().get(page)) == ((0, ""), "x")
+
+
+@pytest.mark.parametrize("path", ["bin/bio", "hab/pkgs/biome/bio-launcher/1/2/bin/bio-launch"])
+@needs_linux("stat -c")
+def test_image_without_hab_starts(pod, path):
+    pod.inject({path: ""}, with_redis(ready_port="80"))
+    (pod.root / "bin/hab").rename(pod.root / path)
+    assert (pod.copy(), pod.start()) == ((0, ""), "started in \n")
 
 
 @needs_linux("stat -c")
@@ -195,7 +241,7 @@ def test_copy_has_all_that_the_user_can_read(pod):
 @pytest.mark.parametrize(("security", "status"), [(READ_ONLY, 0), (GROUP_0, 1)])
 @needs_linux("stat -c")
 def test_copy_leaves_out_the_whole_of_a_folder_that_exceeds_the_limit(pod, security, status):
-    small, large = {SUP_TOML: "x", PAGE: "x"}, {f"hab/svc/redis/static/{n}": "x" * 20_000 for n in range(60)}
+    small, large = {SUP_TOML: "x", PAGE: "x"}, {f"hab/svc/redis/static/{n}": "x" * 70_000 for n in range(60)}
     pod.inject(small | large, securityContext=security, resources=LIMITED)
     assert (pod.copy(), pod.files()) == ((status, "too large: /hab/svc/redis/static"), small)
 
@@ -210,64 +256,110 @@ def test_copy_fails_on_a_full_disk(pod):
 
 
 @needs_linux("stat -c")
-def test_copy_after_a_reboot_keeps_the_data_and_the_limit(pod):
-    pod.inject({DATA: "x", "tmp/a": "x" * 600_000, "tmp/b": "x" * 600_000}, resources=LIMITED)
+def test_removed_file_comes_back_neither_after_a_restart_nor_after_a_reboot(pod):
+    pod.inject({PAGE: "x", "tmp/a": "x", "tmp/b": "x" * 3_000_000}, resources=LIMITED)
     assert pod.copy() == (0, "too large: /tmp/b")
-    pod.entries()[DATA].unlink()
-    assert (pod.copy(), list(pod.files())) == ((0, "too large: /tmp/b"), ["tmp/a"])
+    pod.entries()["tmp/a"].unlink()
+    assert pod.copy() == (0, "too large: /tmp/b")
+    pod.start("mkdir /tmp/import; echo seed >/tmp/import/seed")
+    pod.run("rm -r /tmp/import /hab/svc/redis/var")
+    pod.start()
+    assert pod.files() == {}
+
+
+STALE = {"pid": "7", "PID": "7", "a b.pid": "7\n/data\n", "RUNNING_PID": "7", ".X0-lock": "    7\n", "a.lock": ""}
+KEPT = {"db/queue": "x", "myid": "1", "Gemfile.lock": "GEM\n", "b.lock": "\n{}", "full.lock/a": "", "a\nb.pid": "7"}
 
 
 @needs_linux("stat -c")
-def test_restart_restores_everything_but_the_data(pod):
-    image = dict.fromkeys((PAGE, DATA, "hab/svc/redis/static/a", "hab/svc/other/var/a", "tmp/a/data/b"), "image")
+def test_restart_removes_only_the_sockets_pid_files_and_locks_of_earlier_containers(pod):
+    image = {"hab/svc/redis/static/yarn.lock": "", PAGE: "image"}
     pod.inject(image)
     pod.copy()
     pod.start()
+    folders = ("hab/svc/redis/var", "hab/svc/other/static/data", "tmp/a/data")
+    kept = {f"{folder}/{name}": text for folder in folders for name, text in KEPT.items()}
+    kept |= {PAGE: "changed", "hab/svc/redis/data/mongod.lock": "7"}
+    pod.write(kept)
+    (pod.root / "tmp/link").symlink_to(pod.root / "hab/svc/redis/data")
     modes = pod.modes()
-    for _ in range(2):
-        service = """cd /hab/svc; echo >>'redis/var/a page'; rm -r redis/static
-            chmod 700 other/var; echo new >redis/data/seed
-            for folder in redis/var other/var /tmp; do
-              mkfifo $folder/socket; mkdir -p $folder/x/data; echo >$folder/x/data/'- \\n *'; chmod 555 $folder/x/data
-            done; ln -s ../data redis/var/link"""
-        assert pod.run(service).stderr == ""
-        assert pod.start() == "started in \n"
-        assert (pod.files(), pod.modes()) == (image | {DATA: "new\n"}, modes)
+    for folder in folders:
+        pod.write({f"{folder}/{name}": text for name, text in (STALE | {"folder.lock/pid": "7"}).items()})
+        with contextlib.chdir(pod.root / folder), socket.socket(socket.AF_UNIX) as listener:
+            listener.bind("socket")
+    assert pod.start("chmod -R u+w /tmp/") == "started in \n"
+    assert (pod.files(), pod.modes()) == (image | kept, modes)
 
 
 @needs_linux("stat -c")
-def test_restart_keeps_what_an_entrypoint_has_prepared(pod):
-    pod.inject({"secret": "old"})
+def test_restart_keeps_the_pid_file_that_its_entrypoint_has_written(pod):
+    pod.inject({})
     pod.copy()
-    entrypoint = "mkdir -p /tmp/work; [ -e /tmp/once ] || echo once >/tmp/once; cp -p secret /tmp/secret; cd /tmp/work"
-    pod.start(entrypoint)
-    pod.write({"secret": "rotated", "tmp/work/left": ""})
-    assert pod.start(entrypoint) == "started in /habitat-tmp/current/work\n"
-    assert pod.files() == {"tmp/once": "once\n", "tmp/secret": "rotated"}
+    for pid in "12":
+        pod.start(f"printf {pid} >/tmp/agent.pid")
+        assert pod.files() == {"tmp/agent.pid": pid}
 
 
 @needs_linux("stat -c")
-def test_restart_removes_nothing_if_the_first_container_had_no_room_to_save_it(pod):
-    pod.inject({}, resources=LIMITED)
+def test_restart_neither_writes_a_file_again_nor_stores_it_twice(pod):
+    pod.inject({PAGE: "x"})
     pod.copy()
-    assert "/tmp could not be saved" in pod.start("head -c 2000000 /dev/zero >/tmp/download")
-    assert "/tmp could not be saved" in pod.start()
-    assert list(pod.files()) == ["tmp/download"]
-
-
-@pytest.mark.parametrize(("mode", "stays"), [(0o555, False), (0o755, True)])
-@needs_linux("stat -c")
-def test_link_to_a_folder_of_the_image_is_replaced_only_if_that_is_not_writable(pod, mode, stays):
-    pod.inject({"var/redis/page": "x", DATA: "x"})
-    (pod.root / "hab/svc/redis/var").symlink_to(pod.root / "var/redis")
-    (pod.root / "var/redis").chmod(mode)
-    pod.copy()
-    script = pod.manifest["metadata"]["annotations"][LAUNCH_SCRIPT]
-    pod.manifest["metadata"]["annotations"][LAUNCH_SCRIPT] = script.replace("%d /)", "%d .)")  # the image's device
+    changed = pod.entries()[PAGE].stat().st_ctime_ns
     for _ in range(2):
         pod.start()
-        assert pod.run("cat /hab/svc/redis/var/page && echo >/hab/svc/redis/var/pid").returncode == 0
+    assert [path.stat().st_ctime_ns for path in (pod.root / "habitat-svc").rglob("a page")] == [changed]
+
+
+@pytest.mark.parametrize(
+    ("mode", "volume", "stays"),
+    [
+        (0o555, "var/my redis-2", False),
+        (0o755, "a", True),
+        (0o555, "var/my redis/db", True),
+        (0o555, "var/my redis", True),
+    ],
+)
+@needs_linux("stat -c")
+def test_link_is_replaced_only_if_its_target_is_read_only_and_has_no_volume(pod, mode, volume, stays):
+    pod.inject({"var/my redis/db/page": "x"})
+    pod.link("hab/svc/redis/var", "var/my redis", mode)
+    pod.mount(pod.root / volume)
+    pod.copy()
+    for _ in range(2):
+        pod.start()
+        assert pod.run("cat /hab/svc/redis/var/db/page").stdout == "x"
         assert pod.entries()["hab/svc/redis/var"].is_symlink() is stays
+        assert stays or pod.run("echo >/hab/svc/redis/var/new").returncode == 0
+
+
+@needs_linux("stat -c")
+def test_link_stays_if_a_relative_link_leaves_its_target(pod):
+    pod.inject({"var/redis/page": "x", "var/claim/row": "x"})
+    (pod.root / "var/redis/db").symlink_to("../claim")
+    pod.link("hab/svc/redis/var", "var/redis")
+    pod.copy()
+    pod.start()
+    assert (pod.run("cat /hab/svc/redis/var/db/row").stdout, pod.files()) == ("x", {})
+
+
+@needs_linux("stat -c")
+def test_link_stays_if_it_is_a_mount_point(pod):
+    pod.inject({"var/redis/page": "x"}, with_redis(data_claim="d"))
+    pod.link("hab/svc/redis/data", "var/redis")
+    pod.copy()
+    assert pod.entries()["hab/svc/redis/data"].is_symlink()
+
+
+@needs_linux("stat -c")
+def test_linked_folder_of_the_service_becomes_writable_and_keeps_its_claim(pod):
+    pod.inject({"opt/redis/data/row": "old", "opt/redis/hooks/install": "x"}, with_redis(data_claim="d"))
+    (pod.root / "opt/redis/hooks").chmod(0o555)
+    pod.link("hab/svc/redis", "opt/redis")
+    pod.mount(pod.root / "opt/redis/data")
+    pod.copy()
+    pod.start()
+    assert pod.run("cd /hab/svc/redis; cp hooks/install hooks/run; mkdir var; printf new >data/row").stderr == ""
+    assert (pod.root / "opt/redis/data/row").read_text() == "new"
 
 
 def test_quantity_is_read_as_by_the_kubernetes_package():

@@ -1,4 +1,4 @@
-"""What admits the user's container admits the injected init containers, and they reserve no more than they need."""
+"""What admits the user's container admits the injected init containers."""
 
 from __future__ import annotations
 
@@ -17,27 +17,13 @@ def of_both(field, pod, context=None):
     return first
 
 
-def resources(request, limit):
-    amounts = {"requests": request, "limits": limit}
-    return {kind: {"cpu": cpu, "memory": "1Gi"} for kind, cpu in amounts.items() if cpu}
-
-
-@pytest.mark.parametrize(
-    ("own", "expected"),
-    [
-        (("2", "2"), ("250m", "250m")),
-        (("1", "3"), ("250m", "750m")),
-        (("2", None), ("250m", None)),
-        ((None, "2"), (None, "250m")),
-        (("100m", "2"), ("100m", "2")),
-    ],
-)
 @pytest.mark.parametrize(
     ("annotations", "fields"),
     [({}, RESIZED), ({"autoscaling.x-k8s.io/startup-cpu-boost": "{}"}, {}), ({"vpaCpuStartupBoost/redis": "{}"}, {})],
 )
-def test_pod_that_may_be_resized_reserves_little_cpu_in_the_same_ratio(annotations, fields, own, expected):
-    assert of_both("resources", a_pod(FILES | annotations, resources=resources(*own), **fields)) == resources(*expected)
+def test_pod_that_may_be_resized_keeps_the_resources_that_a_limit_range_has_admitted(annotations, fields):
+    resources = {"requests": {"cpu": "500m"}, "limits": {"cpu": "2"}}
+    assert of_both("resources", a_pod(FILES | annotations, resources=resources, **fields)) == resources
 
 
 def test_inherited_security_context_has_every_field_but_no_privileges():

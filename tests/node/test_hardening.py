@@ -1,16 +1,19 @@
-"""The service of a hardened pod finds what that of a root pod finds, also after a restart of its container."""
+"""The service of a hardened pod starts with the files of its image, and keeps what it writes."""
 
 from __future__ import annotations
 
 import contextlib
+import hashlib
+import tarfile
+from dataclasses import replace
 from pathlib import Path
 
 from testbed.controlplane.client import Cluster, KubectlError
 from testbed.node import busybox, comparison, hook_image, standin
 from testbed.node.cluster import REGISTRY, NodeCluster
 from testbed.node.comparison import PORT, ROOT, Case
-from testbed.node.pods import Pods, inject, temporary_namespace
-from testbed.processes.command_line import run
+from testbed.node.pods import Pods, inject, pod, temporary_namespace
+from webhook.packages.images.oci.image import Layer
 from webhook.packages.images.oci.push import push
 
 CASES = (Case(ROOT), Case("group-0", is_limited=True, names_port=True), Case("root-read-only"), Case("1000-in-42"))
@@ -26,7 +29,7 @@ def manifest_of(case: Case):
     return manifest
 
 
-def assert_same_as_root(pods: Pods, starts: int) -> None:
+def assert_files(pods: Pods, starts: int) -> None:
     facts = {}
     for case in CASES:
 
@@ -38,48 +41,61 @@ def assert_same_as_root(pods: Pods, starts: int) -> None:
         pods.wait(case.name, f"ready after {starts} starts", is_ready, restarts=True)
         assert pods.run(case.name, "wget", "-qO-", f"http://127.0.0.1:{PORT}") == "nginx"
         facts[case] = comparison.facts_in(pods.log(case.name))
-        assert comparison.differences(facts[case], facts[CASES[0]]) == [], case.name
+        if starts == 1:
+            assert comparison.differences(facts[case], facts[CASES[0]]) == [], case.name
+        elif case.user != ROOT:
+            assert comparison.faults_after_restart(facts[case], starts) == [], case.name
         assert facts[case]["starts"] == str(starts)
 
 
-def test_hardened_service_finds_the_files_of_a_root_pod_at_each_start(cluster: Cluster) -> None:
-    files = [f"{folder}/kept" for folder in OWN_FOLDERS.values()]
+def test_hardened_service_starts_with_the_files_of_a_root_pod_and_keeps_its_own(cluster: Cluster) -> None:
+    files = [f"{folder}/kept.lock" for folder in OWN_FOLDERS.values()]
     with temporary_namespace(cluster) as namespace:
         pods = Pods(cluster, namespace)
         pods.apply(inject(map(manifest_of, CASES), namespace))
-        assert_same_as_root(pods, starts=1)
+        assert_files(pods, starts=1)
         for case in CASES:
             pods.run(case.name, "touch", *files)
             with contextlib.suppress(KubectlError):  # The container may end before the command does.
                 pods.run(case.name, "killall", "-KILL", "nc")
-        assert_same_as_root(pods, starts=2)
+        assert_files(pods, starts=2)
         for case in CASES:
             pods.run(case.name, "ls", *files)
 
 
-def push_image_without_hab_on_the_path(folder: Path) -> str:
+def push_unusual_image(folder: Path) -> str:
+    """The image has Biome's `bio` instead of `hab`, has given /hab/svc to the service's user, and links `var`."""
     files = standin.FILES | {script.name: script.read_bytes() for script in standin.SCRIPTS}
-    hab = "hab/pkgs/chef/hab/2.1.78/20260101000000/bin/hab"
-    files[hab] = files.pop("hab.sh")
-    files["init.sh"] = files["init.sh"].replace(b"exec hab", f"exec /{hab}".encode())
-    layer = busybox.write_layer(folder / "layer", standin.FOLDERS, files)
-    push(busybox.image(layer, ["/init.sh"], ["run", "acme/web"]), image := f"{REGISTRY}/hab-by-its-path:1")
-    return image
+    files["bin/bio"] = files.pop("hab.sh")
+    files["init.sh"] = files["init.sh"].replace(b"exec hab", b"exec bio")
+    image = busybox.image(
+        busybox.write_layer(folder / "base", standin.FOLDERS, files), ["/init.sh"], ["run", "acme/web"]
+    )
+    links = {"hab/svc/web/var": "/var/lib/web"}
+    with tarfile.open(file := folder / "folders", "w") as archive:
+        for name in ("hab/svc", "hab/svc/web", "var/lib/web", *links):
+            entry = tarfile.TarInfo(name)
+            entry.type, entry.linkname = (tarfile.SYMTYPE, links[name]) if name in links else (tarfile.DIRTYPE, "")
+            entry.mode, entry.uid, entry.gid = 0o755, 42, 42
+            archive.addfile(entry)
+    digest = f"sha256:{hashlib.sha256(file.read_bytes()).hexdigest()}"
+    layers = [*image.layers, Layer(file, digest, digest, file.stat().st_size, ())]
+    push(replace(image, layers=layers), name := f"{REGISTRY}/unusual:1")
+    return name
 
 
-def test_status_names_a_cure_that_works_for_an_image_without_hab_on_the_path(
-    nodes: NodeCluster, tmp_path: Path
-) -> None:
-    image = push_image_without_hab_on_the_path(tmp_path)
-    manifests = [Case("1000", names_port=True).manifest(name, image) for name in ("assumed", "cured")]
-    for manifest in manifests:
-        probe = {"tcpSocket": {"port": 9631}, "periodSeconds": 1, "failureThreshold": 60}
-        fields = {"imagePullPolicy": "IfNotPresent", "startupProbe": probe, "readinessProbe": probe}
-        manifest["spec"]["containers"][0] |= fields
-    manifests[1]["spec"]["containers"][0]["command"] = ["/init.sh"]
+def test_image_keeps_its_owners_and_its_links_to_volumes_without_hab(nodes: NodeCluster, tmp_path: Path) -> None:
+    image, manifests = push_unusual_image(tmp_path), []
+    paths = {"at-target": "/var/lib/web/db", "below-link": "/hab/svc/web/var/db", "elsewhere": "/db"}
+    for name, path in paths.items():
+        manifests.append(manifest := pod(name, {"readOnlyRootFilesystem": True}, ready_port="9631"))
+        manifest["spec"]["volumes"] = [{"name": "db", "emptyDir": {}}]
+        mounts = [{"name": "db", "mountPath": folder} for folder in (path, "/volume")]
+        manifest["spec"]["containers"][0] |= {"image": image, "imagePullPolicy": "IfNotPresent", "volumeMounts": mounts}
     with temporary_namespace(nodes) as namespace:
         pods = Pods(nodes, namespace)
         pods.apply(inject(manifests, namespace))
-        pods.ready("cured")
-        options = ("--namespace", namespace, "--kubeconfig", nodes.kubeconfig, "-o", "json")
-        nodes.wait("the cure", lambda: "set command: [/init.sh]" in run("status", *options).stdout, seconds=120)
+        for name in paths:
+            pods.ready(name)
+            write = "cd /hab/svc; mkdir -p web/var/db && touch web/var/db/row && stat -c %u . web && ls /volume"
+            assert pods.run(name, "sh", "-c", write).split() == ["42", "42", *["row"] * (name != "elsewhere")]

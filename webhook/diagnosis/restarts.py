@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Any
 
+from webhook.common.findings.links import DOCS_URL
 from webhook.common.kube.client import Client
 from webhook.common.objects.owners import Workload
 from webhook.common.objects.raw import mapping
@@ -22,6 +23,11 @@ RESTARTED_AT = "kubectl.kubernetes.io/restartedAt"
 
 _FIELD_MANAGER = "habitat-webhook-doctor"
 _BREAKS_ON_NEW_LEADER = "its package does not survive a change of leader: back up the data before you restart it"
+_MAY_BYPASS_VOLUME = (
+    "its newest data may be in an emptyDir instead of its volume, and a rollout would discard that: "
+    f"first follow {DOCS_URL}/upgrade-uninstall.md#save-the-data-behind-a-replaced-link"
+)
+BYPASS_ADVICE = _MAY_BYPASS_VOLUME[0].upper() + _MAY_BYPASS_VOLUME[1:]
 
 
 def _obstacle_of_kind(workload: Workload) -> str:
@@ -53,12 +59,17 @@ class RestartTarget:
     breaks_on_new_leader: bool = False
     """Whether its pods run a plan that is known to fail when the leader changes, as it does in a restart."""
 
+    may_bypass_volume: bool = False
+    """Whether one of its pods may have written past a persistent volume."""
+
     spec_obstacle: str | None = None
     """The obstacle that was found when the workload's own object was examined, or None if it was not read."""
 
     @property
     def obstacle(self) -> str:
         """The obstacle to restarting this workload. A workload that could not be read is not restarted."""
+        if self.may_bypass_volume:
+            return _MAY_BYPASS_VOLUME
         if obstacle := _obstacle_of_kind(self.workload):
             return obstacle
         if self.breaks_on_new_leader:
@@ -69,6 +80,8 @@ class RestartTarget:
 
     def advice(self, default: str) -> str:
         """Return how to replace the pods. `default` is the advice when no obstacle is known."""
+        if self.may_bypass_volume:
+            return BYPASS_ADVICE
         obstacle = _BREAKS_ON_NEW_LEADER if self.breaks_on_new_leader else self.spec_obstacle
         return replacement_advice(self.workload, _as_sentence(obstacle or "") or default)
 

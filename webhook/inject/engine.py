@@ -322,7 +322,7 @@ class _Injection:
         if not identity.root:
             filesystem.check_home(target, self.spec, storage, home, collector)
         filesystem.check_mounts(target, self.spec, spec, identity, storage, collector)
-        copier = files.build_copier(self.pod, target, identity, spec.options, settings)
+        copier = files.build_copier(target, identity, spec.options, settings)
         copy = image_files.prepare(copy_shell, spec.service, target, self.pod, identity, storage, settings)
         script = launch_script.prepare(spec, target, self.spec, shell, copy, storage, collector)
 

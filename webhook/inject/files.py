@@ -103,7 +103,7 @@ def security_context(
 
 
 def build_copier(
-    pod: Mapping[str, Any], target: Target, identity: Identity, options: Options, settings: EngineSettings
+    target: Target, identity: Identity, options: Options, settings: EngineSettings
 ) -> dict[str, Any] | None:
     """Return the init container that makes the copies, or None if there are none."""
     if not needs_copier(options):
@@ -118,7 +118,7 @@ def build_copier(
         mounts.append({"name": CONFIG_COPY_VOLUME, "mountPath": once_in})
     command = ["/bin/sh", "-c", copy_script.script(steps, once_in), "copy", *directories]
     security = security_context(target, identity, settings)
-    return init_containers.build(COPIER, pod, target.container, command, security, mounts)
+    return init_containers.build(COPIER, target.container, command, security, mounts)
 
 
 def _copy_mounts(source: str, destination: str) -> list[dict[str, Any]]:

@@ -1,11 +1,12 @@
-"""Give a hardened pod the files and modes that a root pod of its image has, at each start of its container.
+"""Let a hardened pod start with the files of its image, and restart with those that it has written.
 
-Injected emptyDirs hide the image's files, and keep what the last container has left. So an init container copies the
-files (`scripts/init-image-files.sh`), and a step of the launch script restores them (`scripts/launch-restore.sh`).
+Injected emptyDirs hide the image's files, so an init container copies them once (`scripts/init-image-files.sh`). A step
+of the launch script removes what would keep the service from starting there (`scripts/launch-clean.sh`).
 """
 
 from __future__ import annotations
 
+import posixpath
 from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 
@@ -26,56 +27,52 @@ CONTAINER = "habitat-image-files"
 # The termination message of the init container begins with one of these, and continues with paths.
 NOT_COPIED, TOO_LARGE, FAILED = "not copied:", "too large:", "the node could not store"
 
-_BUSYBOX = ("hab", "pkg", "exec", "core/busybox-static", "sh")
-"""A shell for an image that may have no /bin/sh. The Supervisor needs this package (testbed/supervisor.md#images)."""
+_FOLDER, _MARKER = "current", "copied"
+"""The names of the mounted folder, and of the file that says when the copy was made, in an emptyDir of the service."""
 
-_FOLDER, _SHELL_LINK = "current", "sh"
-"""The names of the mounted folder and of a link to the init container's shell, in each emptyDir that is restored."""
+_COPY = Script("init-image-files.sh").render(not_copied=NOT_COPIED, too_large=TOO_LARGE, failed=FAILED, folder=_FOLDER)
+_CLEAN, _REPLACE_LINKS = Script("launch-clean.sh"), Script("launch-clean-links.sh")
+_LOCK_NAMES = " -o ".join(f"-iname '{name}'" for name in ("pid", "*.pid", "running_pid", "lock", "*.lock", ".x*-lock"))
 
-_COPY = Script("init-image-files.sh").render(
-    not_copied=NOT_COPIED, too_large=TOO_LARGE, failed=FAILED, folder=_FOLDER, shell=_SHELL_LINK
-)
-_RESTORE = Script("launch-restore.sh")
-
-_RESTORED = ("/hab/svc", WRITABLE_PATHS["habitat-tmp"])
+_SERVICES = WRITABLE_PATHS["habitat-svc"]
+_CLEANED = (_SERVICES, WRITABLE_PATHS["habitat-tmp"])
 """The folders to which the service writes. The others belong to the Supervisor."""
-_COPIED = ("/hab/sup", "/hab/cache", *_RESTORED)
+_COPIED = ("/hab/sup", "/hab/cache", *_CLEANED)
 _COPIED_PREFIXES = tuple(f"{folder}/" for folder in _COPIED)
 _DOWNLOADS = "/hab/cache/artifacts"
 """`hab pkg install` in a Dockerfile leaves the archive of each package here. No service needs them."""
 
-_COPIED_SHARE, _SAVED_SHARE = 1 / 4, 1 / 3
-"""The parts of a limit on storage for the copy, and for saving a folder to which an entrypoint may have added files."""
+_COPIED_SHARE = 1 / 2
+"""The part of a limit on storage that the copy may take."""
+_REQUIRED_SHARE = 0.9
+"""The part for a pod that does not start without all files."""
+_LINK_SHARE = 1 / 3
+"""The part for the target of a link."""
 
 Fields = Mapping[str, Any]
 
 
 class Copy(NamedTuple):
-    """The parts that copy and restore the files of an image. The defaults describe a pod that gets none."""
+    """The init container, and the step of the launch script. The defaults describe a pod that gets neither."""
 
     container: dict[str, Any] | None = None
-    restore_step: str = ""
-    shell_link: str = ""
-    """The path at which the Supervisor's container finds the shell that the init container has used."""
+    launch_step: str = ""
 
 
-def shell_for_copy(options: Options, shell: Shell, identity: Identity, storage: Storage) -> tuple[str, ...]:
-    """Return the command of the init container's shell, or () if the pod needs no copy, or cannot make one."""
+def shell_for_copy(options: Options, shell: Shell, identity: Identity, storage: Storage) -> str:
+    """Return the path of the init container's shell, or "" if the pod needs no copy, or cannot make one."""
     if not (shell.path and (identity.is_hardened or options.files_secret)):
-        return ()
-    if not (shell.is_known or options.license):  # `hab` would ask for the license.
-        return ()
+        return ""
     # The init container lacks the user's volumes, and gets their paths as one word.
-    programs = (shell.path if shell.is_known else "/bin/hab", "/hab/pkgs")
-    if any(is_within(path, folder) for folder in storage.user_mounts for path in programs):
-        return ()
+    if any(is_within(path, folder) for folder in storage.user_mounts for path in (shell.path, "/hab/pkgs")):
+        return ""
     if sum(len(path.encode()) + 1 for path in storage.user_mounts) >= MAX_STRING_BYTES // 2:
-        return ()
-    return (shell.path,) if shell.is_known else _BUSYBOX
+        return ""
+    return shell.path
 
 
 def prepare(
-    shell: tuple[str, ...],
+    shell: str,
     service: str,
     target: Target,
     pod: Fields,
@@ -88,29 +85,58 @@ def prepare(
     if not volumes:
         return Copy()
     folders = {path: f"/{name}" for path, name in volumes.items()}
-    restored = [folders[path] for path in _RESTORED if path in folders]
+    cleaned = [path for path in _CLEANED if path in folders]
+    marker = f"{folders[cleaned[0]]}/{_MARKER}" if cleaned else ""
     skipped = sorted({_DOWNLOADS, *_in_copied_folders((*storage.user_mounts, *storage.mounts))}.difference(_COPIED))
-    for path in filter(folders.__contains__, _RESTORED):
+    for path in cleaned:
         storage.add_mount(volumes[path], folders[path])
         storage.mounts[path]["subPath"] = _FOLDER
         folders[path] += f"/{_FOLDER}"
 
     limit = _storage_limit(mapping(pod, "spec"), settings.empty_dir_size_limit)
-    # Without our volumes, a pod of group 0 sees the files of an image that it can write to. It may well need them.
-    if_too_large = "0" if identity.root or identity.needs_all_volumes else "1"
-    command = [*shell, "-c", _COPY, "copy", service, _kibibytes(limit, _COPIED_SHARE), if_too_large]
+    command = [shell, "-c", _COPY, "copy", marker, *_limit_arguments(limit, identity)]
     command += [escape_references(f":{':'.join(skipped)}:"), *(word for pair in folders.items() for word in pair)]
+    command += ["--", *([] if identity.root else _parents([*skipped, f"{_SERVICES}/{service}/hooks"], folders))]
     # With the Supervisor's own user, it reads what that could read, and as root, it keeps the owners.
     security = files.security_context(target, identity, settings, has_same_rights=identity.is_hardened)
     mounts = [{"name": name, "mountPath": f"/{name}"} for name in volumes.values()]
-    container = init_containers.build(CONTAINER, pod, target.container, command, security, mounts)
-    if shell == _BUSYBOX:
-        container["env"] = [dict(init_containers.LICENSE)]
-    if not restored:
+    container = init_containers.build(CONTAINER, target.container, command, security, mounts)
+    if not cleaned:
         return Copy(container)
-    room = _kibibytes(limit, _SAVED_SHARE)
-    step = _RESTORE.render(volumes=" ".join(restored), folder=_FOLDER, service=service, room=room)
-    return Copy(container, step, f"{restored[0]}/{_SHELL_LINK}")
+    links = _REPLACE_LINKS.render(service=service, room=_kibibytes(limit, _LINK_SHARE)) if _SERVICES in cleaned else ""
+    step = _CLEAN.render(
+        marker=marker,
+        folders=" ".join(folders[path] for path in cleaned),
+        services=folders.get(_SERVICES, _SERVICES),
+        names=_LOCK_NAMES,
+        links=links.rstrip(),
+    )
+    return Copy(container, step)
+
+
+def creates_parents(mounts: Mapping[str, Fields]) -> bool:
+    """Return whether an injected container that is not root owns the parents of its mount points in /hab/svc."""
+    return "/habitat-svc" in mounts
+
+
+def _parents(paths: Iterable[str], folders: Mapping[str, str]) -> list[str]:
+    """Return the parents of mount points as the init container sees them. The runtime would create them for root."""
+    return [
+        escape_references(folders[covered] + parent.removeprefix(covered))
+        for parent in dict.fromkeys(map(posixpath.dirname, paths))
+        for covered in folders
+        if parent.startswith(f"{covered}/")
+    ]
+
+
+def _limit_arguments(limit: float | None, identity: Identity) -> tuple[str, str]:
+    """Return the script's limit, and its exit status if the files need more."""
+    if limit is None:
+        return "", "0"
+    if identity.root or identity.needs_all_volumes:
+        return _kibibytes(limit, _COPIED_SHARE), "0"
+    # Without our volumes, a pod of group 0 sees the files of an image that it can write to. It may well need them.
+    return _kibibytes(limit, _REQUIRED_SHARE), "1"
 
 
 def _storage_limit(pod_spec: Fields, size_limit: str) -> float | None:

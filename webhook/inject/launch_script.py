@@ -57,14 +57,14 @@ def prepare(
     keeps_data = options.topology == "leader" and not options.stateless
     on_volume = saved_state.must_discard(options, pod_spec, storage)
     would_resume = keeps_data and on_volume
-    path = shell.path if shell.is_known else copy.shell_link
+    path = shell.path if shell.is_known or copy.container else ""
     if not path and would_resume and lifecycle.gets_script(target, pod_spec, options):
         path = shell.path  # A leader's data counts for more than the risk that this hook's shell is missing.
     if obstacle := _obstacle(container, has_shell=bool(path)):
         if would_resume:
             collector.advise(PodWarning.LEADER_RESUMES, cure=obstacle)
         return {}
-    steps = [copy.restore_step]
+    steps = [copy.launch_step]
     files: list[Fields] = [
         {"path": "launch", "fieldRef": {"fieldPath": f"metadata.annotations['{LAUNCH_SCRIPT}']"}, "mode": 0o555}
     ]

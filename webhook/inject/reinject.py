@@ -25,7 +25,7 @@ from typing import Any
 from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.objects.raw import mapping, sequence
 from webhook.inject.annotations.problems import ProblemCollector
-from webhook.inject.init_containers import INHERITED_FIELDS, LICENSE, SECURITY_FIELDS, is_injected_mount
+from webhook.inject.init_containers import INHERITED_FIELDS, SECURITY_FIELDS, is_injected_mount
 from webhook.inject.patch import Operation, Pod, covers
 from webhook.inject.record import InjectionRecord
 from webhook.inject.uninject import (
@@ -159,8 +159,8 @@ def _merge_init_container(current: Mapping[str, Any], desired: Mapping[str, Any]
     kept_fields = {key: value for key, value in current.items() if key not in (*INHERITED_FIELDS, "env")}
     security = {key: value for key, value in mapping(current, "securityContext").items() if key not in SECURITY_FIELDS}
     mounts = [mount for mount in sequence(current, "volumeMounts") if not is_injected_mount(mount)]
-    variables = [variable for variable in sequence(current, "env") if variable.get("name") != LICENSE["name"]]
-    variables += sequence(desired, "env")
+    # Version 0.6.0 has injected this variable.
+    variables = [variable for variable in sequence(current, "env") if variable.get("name") != "HAB_LICENSE"]
     return {
         **kept_fields,
         **desired,

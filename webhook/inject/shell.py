@@ -6,8 +6,8 @@
 | assumed | the container keeps its image's entrypoint | those that the pod can turn off: probes and the preStop hook |
 | missing | otherwise | none |
 
-A hardened pod also needs scripts that it cannot turn off. If its shell is only assumed, `image_files.py` gets them the
-BusyBox of the Supervisor instead.
+A hardened pod gets all scripts with an assumed shell, too, because each exporter links /bin/sh
+(testbed/supervisor.md#images).
 """
 
 from __future__ import annotations

@@ -2,7 +2,6 @@
 # Imitate `hab` and its Supervisor (testbed/supervisor.md#images): check the files and variables that the Supervisor
 # requires, and then serve the gateway. Print the arguments and whatever is missing.
 case "$HAB_LICENSE" in accept*) ;; *) echo "exit 1: no licence"; exit 1 ;; esac
-[ "$1 $2 $3" != "pkg exec core/busybox-static" ] || { shift 3; exec "$@"; }
 shift
 [ ! "$HAB_LAUNCH_BINARY" ] || exec "$HAB_LAUNCH_BINARY" "$@"
 echo "args: $*"

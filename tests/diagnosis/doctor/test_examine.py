@@ -79,3 +79,19 @@ def test_controller_writes_do_not_make_an_injection_stale() -> None:
     pod["metadata"]["labels"][LEADER_LABEL] = "true"
     pod["metadata"]["annotations"] |= {PEERS: "10.0.0.7", CONFIG_GENERATION: "5d8f", DELETION_COST: "10"}
     assert compare_with_new_injection(pod, DEFAULT_INSTALLATION.injection_context("shop", SHOP, pod)).differences == ()
+
+
+@pytest.mark.parametrize("is_upgraded", [True, False])
+@pytest.mark.parametrize(("path", "is_held"), [("/var/lib/web/db", True), ("/hab/svc/web/data", False)])
+def test_hardened_pod_of_0_6_is_named_and_not_restarted_if_it_may_bypass_its_claim(path, is_held, is_upgraded):
+    pod = json.loads(OLD_POD.with_name("hardened-by-0.6.0.json").read_text().replace("/var/lib/web/db", path))
+    dry_run = SimpleNamespace(webhook_version="0.7.0", restart_obstacle="")
+    examiner = Examiner([], DEFAULT_INSTALLATION, {"shop": SHOP}, dry_run, injects_like_webhook=is_upgraded)
+    examiner.examine_pod(pod)
+    examiner.examine_pod(patched(pod, InjectionContext("shop")))
+    [finding] = examiner.findings
+    assert (finding.kind.code, finding.pods) == ("RestartErasesFiles", ("shop/web-0",))
+    assert ("#save-the-data" in finding.advice) is is_held
+    assert ["#save-the-data" in target.obstacle for target in examiner.restart_targets.values()] == [
+        is_held
+    ] * is_upgraded

@@ -56,7 +56,7 @@ def test_hidden_files_are_noted():
     [
         ({"exitCode": 1, "message": "too large: /hab/svc/web/static"}, "from /hab/svc/web/static; raise the limit"),
         ({"exitCode": 1, "message": "the node could not store /tmp/a"}, "free space"),
-        ({"exitCode": 128, "message": 'exec: "hab": executable file not found in $PATH'}, "set command: [/init.sh]"),
+        ({"exitCode": 128, "message": 'exec: "/bin/sh": stat /bin/sh: no such file or directory'}, "it needs /bin/sh"),
     ],
 )
 def test_init_container_that_fails_gets_a_cure(run, text):

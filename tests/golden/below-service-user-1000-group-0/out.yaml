@@ -29,56 +29,39 @@ spec:
           (
             for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
             export LC_ALL=C TZ=UTC0
-            began=$(stat -c %z /dev/fd)
-            older() {
-              find . -mindepth 1 \( -path "$data" ! -path './*/*/*' -o -name "$(printf '*\n*')" \) -prune -o \
-                "$@" -exec stat -c '%z %n' {} + | awk -v began="$began" '$0 < began { sub("[^/]*", "."); print }' | sort -r
-            }
-            each() { tr '\n' '\0' | xargs -0 "$@"; }
-            restore() {
-              folders=$(older -type d)
-              printf %s "$folders" | each chmod u+rwx
-              older ! -type d | each rm -f
-              printf %s "$folders" | each rmdir
-              cp -ai ../saved/. . </dev/null
-            }
-            fits() { room=; [ ! "$room" ] || [ "$(du -sk "$1" | cut -f 1)" -le "$room" ]; }
-            replace_links() {
-              [ ! -L web ] && for link in web/data web/logs web/var; do
-                target=/hab/svc/$link/
-                [ -L $link ] && [ "$(stat -c %d $target)" = "$(stat -c %d /)" ] && fits $target || continue
-                mkdir $target.habitat && rmdir $target.habitat && continue
-                mkdir $link.partial; cp -a $target. $link.partial; chmod u+rwx $link.partial
-                rm $link && mv $link.partial $link
-              done
-            }
-            save() {
-              chmod -R u+rwx ../partial; rm -rf ../partial
-              [ "$data" ] || { fits . && cp -a . ../partial; return; }
-              replace_links
-              fits . && mkdir -m 755 ../partial && [ ! "$(find . -mindepth 1 -maxdepth 2 \( -path './*/*' -o ! -type d \) \
-                ! -path "$data" ! -exec cp -a --parents {} ../partial \; -print)" ]
-            }
-            for volume in /habitat-svc; do
-              cd $volume/current || continue
-              case $volume in *-svc) folder=/hab/svc data='./*/data' ;; *) folder=/tmp data= ;; esac
-              if [ ! -e ../started ]; then
-                save && mv ../partial ../saved || rm -rf ../partial
-                true >../started
-              elif [ -d ../saved ]; then
-                restore
-              fi
-              [ -d ../saved ] || echo "habitat.sh: $folder could not be saved, so a restart keeps its files: raise the storage limit"
-            done
+            copied=$(stat -c %y /habitat-svc/copied) began=$(stat -c %y /dev/fd)
+            find /habitat-svc/current \( -regex '/habitat-svc/current/[^/]*/data' -o -name "$(printf '*\n*')" \) -prune -o \
+              \( -type s -o -type d -name '*.lock' -o \
+              -type f -size -9 \( -iname 'pid' -o -iname '*.pid' -o -iname 'running_pid' -o -iname 'lock' -o -iname '*.lock' -o -iname '.x*-lock' \) -exec awk 'NF { exit !/^ *[0-9]+ *$/ }' {} \; \) -exec stat -c '%y %n' {} + |
+              awk "\$0 > \"$copied\" && \$0 < \"$began\"" | cut -d ' ' -f 4- | sort -r |
+              while IFS= read -r path; do rm -f "$path" || rmdir "$path"; done
+          cd /hab/svc || exit
+          [ -k . ] && chmod 755 .
+          is_read_only_link() {
+            [ -L "$1" ] && target=$(readlink -f "$1") && [ "$(stat -c %d "$target/")" = "$(stat -c %d /)" ] &&
+              ! { mkdir "$target/.habitat" && rmdir "$target/.habitat"; }
+          }
+          has_volume() { cut -d ' ' -f 2 /proc/mounts | sed 's/\\040/ /g; s|.*|:&/|' | grep -qF ":$target/"; }
+          fits() { room=; [ ! "$room" ] || [ "$(du -sk "$target" | cut -f 1)" -le "$room" ]; }
+          working_links() { find "$1" -type l -exec stat -Lc . {} +; }
+          service=web
+          set -- $service/data $service/logs $service/var
+          is_read_only_link $service && rm $service && mkdir $service && find "$target" -mindepth 1 -prune -exec ln -s {} $service \; &&
+            set -- "$service"/*
+          for link; do
+            is_read_only_link "$link" && ! has_volume && fits || continue
+            mkdir "$link~"; cp -a "$target/." "$link~"; chmod u+rwx "$link~"
+            [ "$(working_links "$link~")" = "$(working_links "$target")" ] && rm "$link" && mv "$link~" "$link" || rm -rf "$link~"
+          done
           ) 2>/dev/null
-          [ . -ef "$PWD" ] || cd "$PWD" 2>/dev/null
           (
             cd /hab/sup/default && [ -e MEMBER_ID ] || exit
             rm -f MEMBER_ID data/*.rst data/INCARNATION
           ) 2>/dev/null
-          command -v hab >/dev/null && exec hab sup "$@"
-          for hab in /hab/pkgs/*/hab/*/*/bin/hab; do exec "$hab" sup "$@"; done
-        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"bdd837fc632a04d6","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_LAUNCH_BINARY","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-files-source","habitat-files","habitat-data","habitat-peers","habitat-sup","habitat-svc","habitat-launch-script"],"volumeMounts":["/hab/svc/web/files","/hab/svc/web/data","/habitat","/hab/sup","/hab/svc","/habitat-svc","/habitat-launch-script"],"securityContext":["fsGroup","fsGroupChangePolicy"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-files","habitat-image-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes","habitat.sh/launch-script"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","securityContext","initContainers"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,953502341,1675332324],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2630291305,1563110872],"startupProbe":[986938903,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[1606525041,1453853257,4131719453,3846790771,1432293148,1502264795,4261358659],"volumeMounts":[1019425243,2230766853,550353942,981794752,1405864031,2306282350,4259250637],"securityContext":[841265288,1371960491],"labels":[1052860110,1199329878,1052860110,2511422538],"initContainers":[3711909149,2134890417],"annotations":[3150459901,1142776228]}}'
+          for hab in hab /hab/pkgs/*/hab/*/*/bin/hab bio; do command -v "$hab" >/dev/null && exec "$hab" sup "$@"; done
+          for launcher in /hab/pkgs/*/*-launcher/*/*/bin/*-launch; do :; done
+          exec "$launcher" "$@"
+        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"bdd837fc632a04d6","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_LAUNCH_BINARY","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-files-source","habitat-files","habitat-data","habitat-peers","habitat-sup","habitat-svc","habitat-launch-script"],"volumeMounts":["/hab/svc/web/files","/hab/svc/web/data","/habitat","/hab/sup","/hab/svc","/habitat-svc","/habitat-launch-script"],"securityContext":["fsGroup","fsGroupChangePolicy"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-files","habitat-image-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes","habitat.sh/launch-script"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","securityContext","initContainers"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,953502341,1675332324],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2630291305,1563110872],"startupProbe":[986938903,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[1606525041,1453853257,4131719453,3846790771,1432293148,1502264795,4261358659],"volumeMounts":[1019425243,2230766853,550353942,981794752,1405864031,2306282350,4259250637],"securityContext":[841265288,1371960491],"labels":[1052860110,1199329878,1052860110,2511422538],"initContainers":[3711909149,570038068],"annotations":[3150459901,1285774981]}}'
     spec:
       containers:
         - name: web
@@ -246,58 +229,53 @@ spec:
             - /bin/sh
             - "-c"
             - |
-              service=$1 room=$2 if_too_large=$3 skipped=$4 unreadable= too_large=
+              marker=$1 room=$2 if_too_large=$3 mounts=$4 unreadable= too_large=
               shift 4
               export LC_ALL=C
+              exec 2>/dev/null
               for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
-              finish() { printf '%.1000s' "$2" >/dev/termination-log; exit "$1"; }
+              finish() { printf '%.1000s' "$2" >/dev/termination-log; [ "$1" = 0 ] && printf %.1000s "$2" >"$marker"; exit "$1"; }
               exists() { [ -e "$1" ] || [ -L "$1" ]; }
-              fits() {
-                [ "$room" ] || return 0
-                size=$(du -sk "$1" 2>/dev/null); size=${size%%[!0-9]*}
-                [ "${size:-0}" -le "$room" ] && room=$((room - size))
-              }
+              fits() { [ ! "$room" ] || { size=$(du -sk "$1" | cut -f 1); [ "${size:-0}" -le "$room" ] && room=$((room - size)); }; }
               copy() {
-                exists "$2/${1##*/}" && return
-                if exists "$2/.partial"; then chmod -R u+rwx "$2/.partial"; rm -rf "$2/.partial"; fi
-                errors=$(cp -a "$1" "$2/.partial" 2>&1)
-                case $?:$errors in
-                  0:*) ;;
+                exists "$2" && return
+                partial=${2%/*}/.partial
+                chmod -R u+rwx "$partial"; rm -rf "$partial"
+                errors=$(cp -a "$1" "$partial" 2>&1) || case $?:$errors in
                   *'No space left'* | *'uota exceeded'* | *'Input/output error'* | 1??:*) finish 1 "the node could not store $1" ;;
                   *) unreadable="$unreadable $1" ;;
                 esac
-                mv "$2/.partial" "$2/${1##*/}" 2>/dev/null
+                mv "$partial" "$2"
               }
               fill() {
+                [ -r "$1" ] || unreadable="$unreadable $1"
                 for path in "$1"/* "$1"/.[!.]* "$1"/..?*; do
-                  case $skipped in *":$path:"*) continue ;; esac
                   exists "$path" || continue
-                  if [ "$1" = /hab/svc ] && [ -d "$path" ] && [ ! -L "$path" ]; then
-                    [ -r "$path" ] || unreadable="$unreadable $path"
-                    mkdir -p "$2/${path##*/}" && fill "$path" "$2/${path##*/}"
-                  elif fits "$path"; then
-                    copy "$path" "$2"
-                  else
-                    too_large="$too_large $path"
-                  fi
+                  to=$2/${path##*/}
+                  [ -L "$path" ] || case $1$mounts in
+                    *":$path:"*) continue ;;
+                    /hab/svc:* | *":$path/"*) [ -d "$path" ] && mkdir -p "$to" && { fill "$path" "$to"; continue; } ;;
+                  esac
+                  if fits "$path"; then copy "$path" "$to"; else too_large="$too_large $path"; fi
                 done
-              }
-              while [ $# -gt 0 ]; do
-                case $2 in */current)
-                  mkdir -p "$2" && chmod "$([ "$1" = /tmp ] && echo 1777 || echo 755)" "$2" && chmod g-s "$2"
-                  chmod 755 "${2%/*}" 2>/dev/null
-                  (cd -P /proc/self && ln -sf "$(readlink exe)" "${2%/*}/sh")
+                case $2 in /habitat-*/*)
+                  [ "$1" = /tmp ] && return
+                  chmod "$(stat -Lc %a "$1")" "$2"; chmod u+rwx "$2"; chown "$(stat -Lc %u:%g "$1")" "$2"
                 esac
-                fill "$1" "$2"
-                [ "$1" != /hab/svc ] || mkdir -p "$2/$service"
+              }
+              cat "$marker" >/dev/termination-log && exit
+              while [ "$1" != -- ]; do
+                case $2 in */current) mkdir -p "$2"; chmod a=rwxt,g-s "$2"; chmod 755 "${2%/*}" ;; esac
+                [ -e "$1" ] && fill "$1" "$2"
                 shift 2
               done
-              [ -z "$too_large" ] || finish "$if_too_large" "too large:$too_large"
-              [ -z "$unreadable" ] || finish 0 "not copied:$unreadable"
+              mkdir -p "$@"
+              [ "$too_large" ] && finish "$if_too_large" "too large:$too_large"
+              finish 0 "${unreadable:+not copied:$unreadable}"
             - copy
-            - web
+            - /habitat-svc/copied
             - ""
-            - "1"
+            - "0"
             - ":/hab/cache/artifacts:/hab/svc/web/data:/hab/svc/web/files:"
             - /hab/svc/web/files
             - /habitat-files
@@ -305,6 +283,8 @@ spec:
             - /habitat-sup
             - /hab/svc
             - /habitat-svc/current
+            - "--"
+            - /habitat-svc/current/web
           securityContext:
             runAsUser: 1000
             runAsGroup: 0

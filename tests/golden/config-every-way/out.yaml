@@ -25,7 +25,7 @@ spec:
         habitat.sh/config-secret: web-config
         habitat.sh/files-secret: web-files
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: habitat-files
-        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"4493d58d80ffcb1b","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_WEB","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-config","habitat-files-source","habitat-files","habitat-peers"],"volumeMounts":["/hab/user/web/config","/hab/svc/web/files","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-files","habitat-image-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","initContainers"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1542439489,1675332324],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2630291305,1563110872],"startupProbe":[986938903,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[3367162734,1606525041,1453853257,3846790771],"volumeMounts":[2032500873,1019425243,550353942],"labels":[1052860110,1199329878,1052860110,2511422538],"initContainers":[206006997,3831233692],"annotations":[3797606639]}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"4493d58d80ffcb1b","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_WEB","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-config","habitat-files-source","habitat-files","habitat-peers"],"volumeMounts":["/hab/user/web/config","/hab/svc/web/files","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-files","habitat-image-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","initContainers"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1542439489,1675332324],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2630291305,1563110872],"startupProbe":[986938903,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[3367162734,1606525041,1453853257,3846790771],"volumeMounts":[2032500873,1019425243,550353942],"labels":[1052860110,1199329878,1052860110,2511422538],"initContainers":[206006997,2872404750],"annotations":[3797606639]}}'
     spec:
       containers:
         - name: web
@@ -173,61 +173,57 @@ spec:
             - /bin/sh
             - "-c"
             - |
-              service=$1 room=$2 if_too_large=$3 skipped=$4 unreadable= too_large=
+              marker=$1 room=$2 if_too_large=$3 mounts=$4 unreadable= too_large=
               shift 4
               export LC_ALL=C
+              exec 2>/dev/null
               for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
-              finish() { printf '%.1000s' "$2" >/dev/termination-log; exit "$1"; }
+              finish() { printf '%.1000s' "$2" >/dev/termination-log; [ "$1" = 0 ] && printf %.1000s "$2" >"$marker"; exit "$1"; }
               exists() { [ -e "$1" ] || [ -L "$1" ]; }
-              fits() {
-                [ "$room" ] || return 0
-                size=$(du -sk "$1" 2>/dev/null); size=${size%%[!0-9]*}
-                [ "${size:-0}" -le "$room" ] && room=$((room - size))
-              }
+              fits() { [ ! "$room" ] || { size=$(du -sk "$1" | cut -f 1); [ "${size:-0}" -le "$room" ] && room=$((room - size)); }; }
               copy() {
-                exists "$2/${1##*/}" && return
-                if exists "$2/.partial"; then chmod -R u+rwx "$2/.partial"; rm -rf "$2/.partial"; fi
-                errors=$(cp -a "$1" "$2/.partial" 2>&1)
-                case $?:$errors in
-                  0:*) ;;
+                exists "$2" && return
+                partial=${2%/*}/.partial
+                chmod -R u+rwx "$partial"; rm -rf "$partial"
+                errors=$(cp -a "$1" "$partial" 2>&1) || case $?:$errors in
                   *'No space left'* | *'uota exceeded'* | *'Input/output error'* | 1??:*) finish 1 "the node could not store $1" ;;
                   *) unreadable="$unreadable $1" ;;
                 esac
-                mv "$2/.partial" "$2/${1##*/}" 2>/dev/null
+                mv "$partial" "$2"
               }
               fill() {
+                [ -r "$1" ] || unreadable="$unreadable $1"
                 for path in "$1"/* "$1"/.[!.]* "$1"/..?*; do
-                  case $skipped in *":$path:"*) continue ;; esac
                   exists "$path" || continue
-                  if [ "$1" = /hab/svc ] && [ -d "$path" ] && [ ! -L "$path" ]; then
-                    [ -r "$path" ] || unreadable="$unreadable $path"
-                    mkdir -p "$2/${path##*/}" && fill "$path" "$2/${path##*/}"
-                  elif fits "$path"; then
-                    copy "$path" "$2"
-                  else
-                    too_large="$too_large $path"
-                  fi
+                  to=$2/${path##*/}
+                  [ -L "$path" ] || case $1$mounts in
+                    *":$path:"*) continue ;;
+                    /hab/svc:* | *":$path/"*) [ -d "$path" ] && mkdir -p "$to" && { fill "$path" "$to"; continue; } ;;
+                  esac
+                  if fits "$path"; then copy "$path" "$to"; else too_large="$too_large $path"; fi
                 done
-              }
-              while [ $# -gt 0 ]; do
-                case $2 in */current)
-                  mkdir -p "$2" && chmod "$([ "$1" = /tmp ] && echo 1777 || echo 755)" "$2" && chmod g-s "$2"
-                  chmod 755 "${2%/*}" 2>/dev/null
-                  (cd -P /proc/self && ln -sf "$(readlink exe)" "${2%/*}/sh")
+                case $2 in /habitat-*/*)
+                  [ "$1" = /tmp ] && return
+                  chmod "$(stat -Lc %a "$1")" "$2"; chmod u+rwx "$2"; chown "$(stat -Lc %u:%g "$1")" "$2"
                 esac
-                fill "$1" "$2"
-                [ "$1" != /hab/svc ] || mkdir -p "$2/$service"
+              }
+              cat "$marker" >/dev/termination-log && exit
+              while [ "$1" != -- ]; do
+                case $2 in */current) mkdir -p "$2"; chmod a=rwxt,g-s "$2"; chmod 755 "${2%/*}" ;; esac
+                [ -e "$1" ] && fill "$1" "$2"
                 shift 2
               done
-              [ -z "$too_large" ] || finish "$if_too_large" "too large:$too_large"
-              [ -z "$unreadable" ] || finish 0 "not copied:$unreadable"
+              mkdir -p "$@"
+              [ "$too_large" ] && finish "$if_too_large" "too large:$too_large"
+              finish 0 "${unreadable:+not copied:$unreadable}"
             - copy
-            - web
+            - ""
             - ""
             - "0"
             - ":/hab/cache/artifacts:/hab/svc/web/files:"
             - /hab/svc/web/files
             - /habitat-files
+            - "--"
           securityContext:
             allowPrivilegeEscalation: false
             capabilities:

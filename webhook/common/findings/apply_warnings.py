@@ -254,6 +254,14 @@ class ApplyWarning(WarningKind, Enum):
         "without the capability KILL, the Supervisor cannot stop or restart its service: add it, or set runAsUser: 42",
         "The service runs as another user than the Supervisor, so it gets no signal before its container is killed.",
     )
+    FOLDER_LEFT_TO_ROOT = (
+        "FolderLeftToRoot",
+        "a volume below the service's {folder} folder can leave that to root: mount an emptyDir on {folder}, too",
+        (
+            "If the image lacks `/hab/svc/<service>/var`, `data`, or `static`, the runtime creates it for root, and "
+            "the service cannot write there."
+        ),
+    )
     FIELD_IGNORED = (
         "FieldIgnored",
         "{field} does not apply to the service: {advice}",

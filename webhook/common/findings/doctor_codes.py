@@ -24,6 +24,12 @@ class DoctorCode(FindingKind, Enum):
         "A pod was injected with settings that differ from those a new pod would get.",
         _RESTART,
     )
+    RESTART_ERASES_FILES = (
+        "RestartErasesFiles",
+        Severity.NOTE,
+        "In a hardened pod of version 0.6.0, a restart of the container erases files, and brings others back.",
+        "Upgrade the webhook, and restart the workload. As in any rollout, only files on persistent volumes stay.",
+    )
     OTHER_VERSION = (
         "OtherVersion",
         Severity.NOTE,

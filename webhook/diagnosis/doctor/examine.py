@@ -19,13 +19,14 @@ from webhook.common.runtime.build import is_same_build, version_text
 from webhook.common.text import closest_match, join_names, quote_value
 from webhook.controller.detection.slipped_through import has_slipped_through, is_live, requests_injection
 from webhook.diagnosis.check.dry_run import DryRunResult
+from webhook.diagnosis.doctor.erased_files import may_bypass_volume, restart_erases_files
 from webhook.diagnosis.doctor.policy_preview import PolicyPreview, find_problems, is_unknown_to
 from webhook.diagnosis.explain.entries import WebhookEntry
 from webhook.diagnosis.explain.explanation import Explanation, Result, Subject, compare_with_new_injection, explain
 from webhook.diagnosis.explain.installation_context import InstallationContext
 from webhook.diagnosis.explain.matching import Match
 from webhook.diagnosis.explain.resources import POD, RESOURCES, Resource
-from webhook.diagnosis.restarts import RestartTarget, restart_obstacle
+from webhook.diagnosis.restarts import BYPASS_ADVICE, RestartTarget, restart_obstacle
 from webhook.diagnosis.status.replication import replication_risk
 from webhook.inject import record
 from webhook.inject.annotations.context import InjectionContext
@@ -36,7 +37,7 @@ from webhook.inject.record import InjectionRecord
 from webhook.inject.workloads import KubeObject
 from webhook.rings.core.pod_parser import pod_owner
 
-_ADVISES_RESTART = (DoctorCode.SLIPPED_THROUGH, DoctorCode.STALE)
+_ADVISES_RESTART = (DoctorCode.SLIPPED_THROUGH, DoctorCode.STALE, DoctorCode.RESTART_ERASES_FILES)
 _WORKLOAD_KINDS = {resource.kind for resource in RESOURCES} - {POD.kind}
 """The kinds whose pod templates are examined. The annotations of their pods do not have to be examined again."""
 
@@ -100,12 +101,16 @@ class Examiner:
             self._find_unknown_annotations(pod, f"Pod/{metadata.get('name')}", namespace)
             typed = {"apiVersion": "v1", "kind": "Pod", **pod}
             self._preview_policy(Subject(str(workload), POD, typed, typed, namespace, stored=True))
+        if restart_erases_files(pod):
+            self._report_erased_files(pod, workload)
         if diagnosis := self._diagnose_pod({"apiVersion": "v1", "kind": "Pod", **pod}, namespace):
             code, message = diagnosis
-            self._add(code, message, str(workload), namespace).append(str(metadata["name"]))
+            if not (code is DoctorCode.OTHER_VERSION and restart_erases_files(pod)):  # It would advise no action.
+                self._add(code, message, str(workload), namespace).append(str(metadata["name"]))
             if code in FIXED_BY_RESTART:
                 target = self.restart_targets.setdefault((namespace, str(workload)), RestartTarget(workload))
                 target.has_errors |= code.severity is Severity.ERROR
+                target.may_bypass_volume |= may_bypass_volume(pod)
                 risk = replication_risk(pod)
                 target.breaks_on_new_leader |= risk is not None and risk.kind is RingCode.PLAN_FAILS
 
@@ -143,6 +148,13 @@ class Examiner:
     def _add(self, code: DoctorCode, message: str, label: str, namespace: str = "") -> list[str]:
         """Add a finding unless it exists, and return the list of its pods."""
         return self._pods_by_finding.setdefault(Finding(code, message, subject=label, namespace=namespace), [])
+
+    def _report_erased_files(self, pod: Object, workload: Workload) -> None:
+        message = "a restart of the container erases what the service has written to /hab/svc or /tmp, except in data"
+        finding = Finding(DoctorCode.RESTART_ERASES_FILES, message, subject=str(workload), namespace=workload.namespace)
+        if may_bypass_volume(pod):
+            finding = replace(finding, advice=BYPASS_ADVICE)
+        self._pods_by_finding.setdefault(finding, []).append(str(pod["metadata"]["name"]))
 
     def _with_pods(self, finding: Finding, pods: Sequence[str]) -> Finding:
         """Add the names of its pods to a finding, and adapt its advice to their workload."""

@@ -11,16 +11,15 @@ from webhook.common.objects.raw import mapping, sequence, string
 from webhook.diagnosis.status.causes import UnreadyReason
 from webhook.diagnosis.status.service_log import printable
 from webhook.inject import image_files
-from webhook.inject.annotations.wrapper import ENTRYPOINT
 from webhook.inject.filesystem import SERVICE_USER, identity_of
 from webhook.inject.record import InjectionRecord
 from webhook.inject.shell import SHOW_SHELL, find_shell
 
 _REPLACE = "replace the pod, if an earlier version has injected it"
-_RAISE_LIMIT = "raise the limit on storage to four times their size"
-_NO_BUSYBOX = (
-    f"it needs hab on the PATH, and core/busybox-static; if the image has /bin/sh, set command: [{ENTRYPOINT}], "
-    "or else repeat its entrypoint in command, with habitat.sh/entrypoint: custom"
+_RAISE_LIMIT = "raise the limit on storage to more than twice their size"
+_NO_SHELL = (
+    "it needs /bin/sh; add that to the image, or set command: [hab, sup, run, ORIGIN/NAME] with "
+    "habitat.sh/entrypoint: custom"
 )
 
 Fields = Mapping[str, Any]
@@ -46,7 +45,7 @@ def read_image_advice(pod: Fields, container: Fields, injection: InjectionRecord
     copier: Fields = next((status for status in statuses if status.get("name") == image_files.CONTAINER), {})
     hidden, not_writable = _describe_report(mapping(mapping(copier, "state"), "terminated")), ""
     if not has_copy and ("habitat-svc" in volumes or "habitat-service" in volumes):
-        hidden = "emptyDirs hide any files that the image has below /hab/svc or /hab/sup, and keep those of a "
+        hidden = "emptyDirs hide any files that the image has below /hab/svc or /hab/sup, and keep the sockets of a "
         hidden += f"restarted container; {cure}"
     if identity.user is None:
         not_writable = "if the image sets USER, repeat it in runAsUser and runAsGroup"
@@ -59,8 +58,8 @@ def explain_failed_copy(run: Fields) -> str:
     """Return why a run of the init container has failed, and the cure. `run` is its `terminated` state."""
     if string(run, "message").startswith(image_files.FAILED):
         return f"{printable([run['message']])[0]}; free space on its disk"
-    # Only `hab` can fail without a message of the script.
-    return _describe_report(run) or ("" if run.get("reason") == "OOMKilled" else _NO_BUSYBOX)
+    # A script that has run leaves a message.
+    return _describe_report(run) or ("" if run.get("reason") == "OOMKilled" else _NO_SHELL)
 
 
 def _describe_report(run: Fields) -> str:

@@ -3,73 +3,69 @@
 # results of an install hook. So this script copies the image's files into them, as the user of the Supervisor. It
 # mounts no volume of the user's.
 #
-# The arguments are the service, the KiB that it may copy ("" for any amount), the exit status if the files need more,
-# the paths to skip (":/a:/b:"), and then pairs of a folder of the image and the emptyDir that will cover it.
+# The arguments are the file that marks the copy as done, the KiB that it may copy ("" for any amount), the exit status
+# if the files need more, the mount points (":/a:/b:"), pairs of a folder of the image and the emptyDir that will cover
+# it, "--", and folders to create.
 
-service=$1 room=$2 if_too_large=$3 skipped=$4 unreadable= too_large=
+marker=$1 room=$2 if_too_large=$3 mounts=$4 unreadable= too_large=
 shift 4
 export LC_ALL=C
+exec 2>/dev/null
 
 # The Supervisor's package depends on BusyBox, so an image has its programs even if they are not on the PATH.
 for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
 
 # `status` reads the termination message. The kubelet would cut off the start of a long one.
-finish() { printf '%.1000s' "$2" >/dev/termination-log; exit "$1"; }
+finish() { printf '%.1000s' "$2" >/dev/termination-log; [ "$1" = 0 ] && printf %.1000s "$2" >"$marker"; exit "$1"; }
 exists() { [ -e "$1" ] || [ -L "$1" ]; }
 
 # The kubelet would evict a pod that exceeds its limit on storage.
-fits() {
-  [ "$room" ] || return 0
-  size=$(du -sk "$1" 2>/dev/null); size=${size%%[!0-9]*}
-  [ "${size:-0}" -le "$room" ] && room=$((room - size))
-}
+fits() { [ ! "$room" ] || { size=$(du -sk "$1" | cut -f 1); [ "${size:-0}" -le "$room" ] && room=$((room - size)); }; }
 
-# copy PATH FOLDER: Copy all that this user can read of a file or a folder. The copy gets its name only when it is
-# complete. The kubelet runs init containers again after a reboot, and a copy that exists by then is in use.
+# copy FROM TO: Copy all that this user can read. The copy gets its name only when it is complete.
 copy() {
-  exists "$2/${1##*/}" && return
-  if exists "$2/.partial"; then chmod -R u+rwx "$2/.partial"; rm -rf "$2/.partial"; fi
-  errors=$(cp -a "$1" "$2/.partial" 2>&1)
-  case $?:$errors in
-    0:*) ;;
+  exists "$2" && return
+  partial=${2%/*}/.partial
+  chmod -R u+rwx "$partial"; rm -rf "$partial"
+  errors=$(cp -a "$1" "$partial" 2>&1) || case $?:$errors in
     *'No space left'* | *'uota exceeded'* | *'Input/output error'* | 1??:*) finish 1 "__FAILED__ $1" ;;
     *) unreadable="$unreadable $1" ;;
   esac
-  mv "$2/.partial" "$2/${1##*/}" 2>/dev/null
+  mv "$partial" "$2"
 }
 
 # fill FROM TO: Copy each entry of a folder whole, or not at all. A hook would mistake half a folder for a whole one.
 fill() {
+  [ -r "$1" ] || unreadable="$unreadable $1"
   for path in "$1"/* "$1"/.[!.]* "$1"/..?*; do
-    case $skipped in *":$path:"*) continue ;; esac
     exists "$path" || continue
-    if [ "$1" = /hab/svc ] && [ -d "$path" ] && [ ! -L "$path" ]; then
-      # The folder of a service has the folders that count on their own: data, var, static, and others.
-      [ -r "$path" ] || unreadable="$unreadable $path"
-      mkdir -p "$2/${path##*/}" && fill "$path" "$2/${path##*/}"
-    elif fits "$path"; then
-      copy "$path" "$2"
-    else
-      too_large="$too_large $path"
-    fi
+    to=$2/${path##*/}
+    # A volume hides its mount point, but the runtime follows a link. Entries count on their own in the folder of a
+    # service, and in one that has a mount point.
+    [ -L "$path" ] || case $1$mounts in
+      *":$path:"*) continue ;;
+      /hab/svc:* | *":$path/"*) [ -d "$path" ] && mkdir -p "$to" && { fill "$path" "$to"; continue; } ;;
+    esac
+    if fits "$path"; then copy "$path" "$to"; else too_large="$too_large $path"; fi
   done
+  # Only root can keep the owner. An emptyDir itself, and /tmp, stay open to all users.
+  case $2 in /habitat-*/*)
+    [ "$1" = /tmp ] && return
+    chmod "$(stat -Lc %a "$1")" "$2"; chmod u+rwx "$2"; chown "$(stat -Lc %u:%g "$1")" "$2"
+  esac
 }
 
-while [ $# -gt 0 ]; do
-  # Only root can change the mode of an emptyDir, which is 777. So the pod mounts a folder in it with the usual mode.
-  # Ruby, for example, refuses a /tmp without the sticky bit. The rest of the emptyDir is for launch-restore.sh, which
-  # may run as root, so the service must not be able to write there.
-  case $2 in */__FOLDER__)
-    mkdir -p "$2" && chmod "$([ "$1" = /tmp ] && echo 1777 || echo 755)" "$2" && chmod g-s "$2"
-    chmod 755 "${2%/*}" 2>/dev/null
-    # The launch script of an image that may have no /bin/sh names this link.
-    (cd -P /proc/self && ln -sf "$(readlink exe)" "${2%/*}/__SHELL__")
-  esac
-  fill "$1" "$2"
-  # For a mount below this folder, the runtime would create it for root.
-  [ "$1" != /hab/svc ] || mkdir -p "$2/$service"
+# The kubelet runs init containers again after a reboot, when the service may have removed files.
+cat "$marker" >/dev/termination-log && exit
+
+while [ "$1" != -- ]; do
+  # Only root can change the mode of an emptyDir, and Ruby refuses a /tmp without the sticky bit. So the pod mounts a
+  # folder in it. The launch script may run as root, so the service must not be able to replace that folder.
+  case $2 in */__FOLDER__) mkdir -p "$2"; chmod a=rwxt,g-s "$2"; chmod 755 "${2%/*}" ;; esac
+  [ -e "$1" ] && fill "$1" "$2"
   shift 2
 done
+mkdir -p "$@"
 
-[ -z "$too_large" ] || finish "$if_too_large" "__TOO_LARGE__$too_large"
-[ -z "$unreadable" ] || finish 0 "__NOT_COPIED__$unreadable"
+[ "$too_large" ] && finish "$if_too_large" "__TOO_LARGE__$too_large"
+finish 0 "${unreadable:+__NOT_COPIED__$unreadable}"

@@ -5,8 +5,8 @@
 
 unset HAB_LAUNCH_BINARY
 __STEPS__
-command -v hab >/dev/null && exec hab sup "$@"
-
-# An image's own entrypoint may have called `hab` by its path.
-# shellcheck disable=SC2093 # The first match is enough.
-for hab in /hab/pkgs/*/hab/*/*/bin/hab; do exec "$hab" sup "$@"; done
+# An image's own entrypoint may have called `hab` by its path. Biome calls it `bio`.
+for hab in hab /hab/pkgs/*/hab/*/*/bin/hab bio; do command -v "$hab" >/dev/null && exec "$hab" sup "$@"; done
+# This is what each of them would run (components/hab/src/command/launcher.rs).
+for launcher in /hab/pkgs/*/*-launcher/*/*/bin/*-launch; do :; done
+exec "$launcher" "$@"
