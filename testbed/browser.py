@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
+from selenium.common.exceptions import StaleElementReferenceException
 from selenium.webdriver import Chrome, ChromeOptions, ChromeService
 from selenium.webdriver.common.action_chains import ActionChains
 from selenium.webdriver.remote.webelement import WebElement
@@ -88,7 +89,9 @@ class Page:
         self.driver = driver
 
     def until(self, condition: Callable[[], Any]) -> Any:
-        return WebDriverWait(self.driver, TIMEOUT_SECONDS, 0.1).until(lambda _: condition())
+        """Wait for a condition. It is tried again if the page has replaced an element meanwhile."""
+        wait = WebDriverWait(self.driver, TIMEOUT_SECONDS, 0.1, [StaleElementReferenceException])
+        return wait.until(lambda _: condition())
 
     def texts(self, selector: str) -> list[str]:
         """Return the texts of all matching elements. They are read in one step, because

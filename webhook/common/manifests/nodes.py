@@ -34,6 +34,7 @@ _PARSER = getattr(yaml, "CLoader", yaml.Loader)
 _FLOW_COLON = re.compile(r":(?<=[^\s\"'\[\]{},]:)(?=[,?\[\]{}])")
 """A colon inside an unquoted value, before a comma, brace or bracket."""
 
+_TOO_DEEP, _TOO_DEEP_ADVICE = f"nested more than {MAX_DEPTH} levels deep", "check whether the file is a manifest"
 _UNPRINTABLE = re.compile("[^\t\n\r\x20-\x7e\x85\xa0-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 _CORE_TAG_PREFIX = "tag:yaml.org,2002:"
 _BLOCK_STYLES = ("|", ">")
@@ -126,6 +127,8 @@ def _syntax_error(error: Exception, text: str, source: str, first_line: int) -> 
     mark = getattr(error, "problem_mark", None) or getattr(error, "context_mark", None)
     problem = getattr(error, "problem", None) or getattr(error, "context", None) or "not YAML"
     line, column = (mark.line, mark.column) if mark else (0, 0)
+    if problem == "exceeded maximum nesting depth":  # libyaml scans ahead, so its higher limit can be reached first.
+        return UnreadableInputError(source, _TOO_DEEP, line=first_line + line, column=column, advice=_TOO_DEEP_ADVICE)
     return UnreadableInputError(source, problem, line=first_line + line, column=column, advice=yaml_hint(text, line))
 
 
@@ -180,8 +183,7 @@ class _Composer:
             if self._nodes_left < 0:
                 raise self._error(event, "the file has too many values", "split it")
         if depth > MAX_DEPTH:
-            advice = "check whether the file is a manifest"
-            raise self._error(event, f"nested more than {MAX_DEPTH} levels deep", advice)
+            raise self._error(event, _TOO_DEEP, _TOO_DEEP_ADVICE)
         kind = type(event)
         if kind is yaml.AliasEvent:
             return self._alias(event)

@@ -86,7 +86,7 @@ def test_typing_changes_the_pods(page: Playground) -> None:
         page.editor,
     )
     page.press("habitat.sh/group: blue", Keys.ENTER)
-    page.injected("--group=blue").click()
+    page.until(lambda: page.injected("--group=blue").click() is None)  # A result for fewer keys may come first.
     assert "Set by an annotation of the pod template, line" in page.text("why")
     assert (
         page["why"]
