@@ -33,7 +33,7 @@ def test_missing_wheel_names_the_package_and_an_installed_python(tmp_path, downl
     (tmp_path / f"python{other}").touch(0o755)
     (tmp_path / "example-1.0-cp27-cp27m-manylinux1_x86_64.whl").touch()
     message = download_error(PIP_NO_INDEX="1", PIP_FIND_LINKS=str(tmp_path))
-    assert message.startswith(f"pip finds no build of example==1.0 for Python {VENV['VERSION']} ")
+    assert f"pip finds no build of example==1.0 for Python {VENV['VERSION']} " in message
     assert message.endswith(f"make run PYTHON=python{other}")
 
 

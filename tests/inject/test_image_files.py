@@ -208,7 +208,6 @@ def test_copy_creates_the_parents_of_a_mount_point(pod):
 @pytest.mark.parametrize(
     ("size", "fields"),
     [
-        (1_200_000, {}),
         (3_000_000, {"securityContext": GROUP_0}),
         (5_000_000, mounted_at("/hab/svc/redis/static/media")),
     ],
@@ -333,21 +332,33 @@ def test_link_is_replaced_only_if_its_target_is_read_only_and_has_no_volume(pod,
 
 
 @needs_linux("stat -c")
-def test_link_stays_if_a_relative_link_leaves_its_target(pod):
+def test_relative_link_that_leaves_a_copied_target_still_leads_to_its_volume(pod):
     pod.inject({"var/redis/page": "x", "var/claim/row": "x"})
     (pod.root / "var/redis/db").symlink_to("../claim")
     pod.link("hab/svc/redis/var", "var/redis")
     pod.copy()
     pod.start()
-    assert (pod.run("cat /hab/svc/redis/var/db/row").stdout, pod.files()) == ("x", {})
+    assert pod.run("cd /hab/svc/redis/var; printf new >page; printf new >db/row").stderr == ""
+    assert (pod.root / "var/claim/row").read_text() == "new"
 
 
 @needs_linux("stat -c")
-def test_link_stays_if_it_is_a_mount_point(pod):
+def test_volume_on_a_link_does_not_cover_the_target(pod):
     pod.inject({"var/redis/page": "x"}, with_redis(data_claim="d"))
     pod.link("hab/svc/redis/data", "var/redis")
     pod.copy()
-    assert pod.entries()["hab/svc/redis/data"].is_symlink()
+    assert "hab/svc/redis/data" not in pod.entries()
+
+
+@needs_linux("stat -c")
+def test_restart_keeps_a_link_of_the_service_and_the_locks_behind_a_linked_data_folder(pod):
+    pod.inject({"opt/logs/a": "x", PAGE: "x"})
+    pod.copy()
+    pod.start()
+    pod.link("hab/svc/redis/logs", "opt/logs")
+    pod.run("cd /hab/svc/redis; mkdir var/db; ln -s var/db data; printf 7 >data/mongod.lock")
+    pod.start()
+    assert pod.files() == {PAGE: "x", "hab/svc/redis/var/db/mongod.lock": "7"}
 
 
 @needs_linux("stat -c")

@@ -32,7 +32,9 @@ _FOLDER, _MARKER = "current", "copied"
 
 _COPY = Script("init-image-files.sh").render(not_copied=NOT_COPIED, too_large=TOO_LARGE, failed=FAILED, folder=_FOLDER)
 _CLEAN, _REPLACE_LINKS = Script("launch-clean.sh"), Script("launch-clean-links.sh")
-_LOCK_NAMES = " -o ".join(f"-iname '{name}'" for name in ("pid", "*.pid", "running_pid", "lock", "*.lock", ".x*-lock"))
+_PID_FILES = ("pid", "*.pid", "pidfile", "running_pid")
+_LOCKS = ("lock", "*.lock", "lockfile", "*.lck", ".x*-lock")
+_NAME_TESTS = " -o ".join(f"-iname '{name}'" for name in (*_PID_FILES, *_LOCKS))
 
 _SERVICES = WRITABLE_PATHS["habitat-svc"]
 _CLEANED = (_SERVICES, WRITABLE_PATHS["habitat-tmp"])
@@ -42,12 +44,12 @@ _COPIED_PREFIXES = tuple(f"{folder}/" for folder in _COPIED)
 _DOWNLOADS = "/hab/cache/artifacts"
 """`hab pkg install` in a Dockerfile leaves the archive of each package here. No service needs them."""
 
-_COPIED_SHARE = 1 / 2
+_COPIED_SHARE = 1 / 4
 """The part of a limit on storage that the copy may take."""
 _REQUIRED_SHARE = 0.9
 """The part for a pod that does not start without all files."""
 _LINK_SHARE = 1 / 3
-"""The part for the target of a link."""
+"""The part for the targets of links."""
 
 Fields = Mapping[str, Any]
 
@@ -108,7 +110,8 @@ def prepare(
         marker=marker,
         folders=" ".join(folders[path] for path in cleaned),
         services=folders.get(_SERVICES, _SERVICES),
-        names=_LOCK_NAMES,
+        service=service,
+        names=_NAME_TESTS,
         links=links.rstrip(),
     )
     return Copy(container, step)

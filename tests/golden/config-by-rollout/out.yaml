@@ -24,7 +24,7 @@ spec:
         habitat.sh/config-update: rollout
         habitat.sh/files-secret: web-files
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: habitat-config-copy,habitat-files
-        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"1098bff653ef4f93","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-config","habitat-config-copy","habitat-files-source","habitat-files","habitat-peers"],"volumeMounts":["/hab/user/web/config","/hab/svc/web/files","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-files","habitat-image-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","initContainers"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1675332324],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2630291305,1563110872],"startupProbe":[986938903,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[1366992868,635395364,1606525041,1453853257,3846790771],"volumeMounts":[2707376408,1019425243,550353942],"labels":[1052860110,1199329878,1052860110,2511422538],"initContainers":[3012189982,2872404750],"annotations":[3638989869]}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"1098bff653ef4f93","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-config","habitat-config-copy","habitat-files-source","habitat-files","habitat-peers"],"volumeMounts":["/hab/user/web/config","/hab/svc/web/files","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-files","habitat-image-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","initContainers"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1675332324],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2630291305,1563110872],"startupProbe":[986938903,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[1366992868,635395364,1606525041,1453853257,3846790771],"volumeMounts":[2707376408,1019425243,550353942],"labels":[1052860110,1199329878,1052860110,2511422538],"initContainers":[3012189982,427890650],"annotations":[3638989869]}}'
     spec:
       containers:
         - name: web
@@ -199,9 +199,9 @@ spec:
                 for path in "$1"/* "$1"/.[!.]* "$1"/..?*; do
                   exists "$path" || continue
                   to=$2/${path##*/}
-                  [ -L "$path" ] || case $1$mounts in
+                  case $1$mounts in
                     *":$path:"*) continue ;;
-                    /hab/svc:* | *":$path/"*) [ -d "$path" ] && mkdir -p "$to" && { fill "$path" "$to"; continue; } ;;
+                    /hab/svc:* | *":$path/"*) [ -d "$path" ] && [ ! -L "$path" ] && mkdir -p "$to" && { fill "$path" "$to"; continue; } ;;
                   esac
                   if fits "$path"; then copy "$path" "$to"; else too_large="$too_large $path"; fi
                 done

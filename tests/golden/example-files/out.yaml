@@ -36,7 +36,7 @@ spec:
         # Accepts Chef's license for this pod.
         habitat.sh/license: accept-no-persist
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: habitat-files
-        habitat.sh/injected: '{"version":"0.1.0","container":"nginx","digest":"36e52598cecb80cb","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-files-source","habitat-files","habitat-peers"],"volumeMounts":["/hab/svc/nginx/files","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-files","habitat-image-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","initContainers"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,2487923909,1530814293,2225209023,336340294],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2170682406,1563110872],"startupProbe":[2145866972,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[4036738713,1453853257,3846790771],"volumeMounts":[3532419972,550353942],"labels":[1199329878,3930316293,1052860110,2511422538],"initContainers":[2926619567,1316023359],"annotations":[3797606639]}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"nginx","digest":"36e52598cecb80cb","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-files-source","habitat-files","habitat-peers"],"volumeMounts":["/hab/svc/nginx/files","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-files","habitat-image-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","initContainers"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,2487923909,1530814293,2225209023,336340294],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2170682406,1563110872],"startupProbe":[2145866972,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[4036738713,1453853257,3846790771],"volumeMounts":[3532419972,550353942],"labels":[1199329878,3930316293,1052860110,2511422538],"initContainers":[2926619567,234058142],"annotations":[3797606639]}}'
     spec:
       containers:
         - name: nginx
@@ -213,9 +213,9 @@ spec:
                 for path in "$1"/* "$1"/.[!.]* "$1"/..?*; do
                   exists "$path" || continue
                   to=$2/${path##*/}
-                  [ -L "$path" ] || case $1$mounts in
+                  case $1$mounts in
                     *":$path:"*) continue ;;
-                    /hab/svc:* | *":$path/"*) [ -d "$path" ] && mkdir -p "$to" && { fill "$path" "$to"; continue; } ;;
+                    /hab/svc:* | *":$path/"*) [ -d "$path" ] && [ ! -L "$path" ] && mkdir -p "$to" && { fill "$path" "$to"; continue; } ;;
                   esac
                   if fits "$path"; then copy "$path" "$to"; else too_large="$too_large $path"; fi
                 done

@@ -15,7 +15,7 @@ spec:
         habitat.sh/files-secret: web-files
         habitat.sh/license: accept-no-persist
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: habitat-files
-        habitat.sh/injected: '{"version":"0.1.0","container":"hab","digest":"cc0dbd71ae20ba99","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"volumes":["habitat-files-source","habitat-files","habitat-peers"],"volumeMounts":["/hab/svc/web/files","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-image-files","habitat-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","volumes","volumeMounts","labels"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1675332324],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2630291305,1563110872],"startupProbe":[3784901709,333798839],"livenessProbe":[3784901709,1012835923],"volumes":[1606525041,1453853257,3846790771],"volumeMounts":[1019425243,550353942],"labels":[1052860110,1199329878,1052860110,2511422538],"initContainers":[2872404750,206006997],"annotations":[3797606639]}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"hab","digest":"cc0dbd71ae20ba99","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"volumes":["habitat-files-source","habitat-files","habitat-peers"],"volumeMounts":["/hab/svc/web/files","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-image-files","habitat-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","volumes","volumeMounts","labels"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1675332324],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2630291305,1563110872],"startupProbe":[3784901709,333798839],"livenessProbe":[3784901709,1012835923],"volumes":[1606525041,1453853257,3846790771],"volumeMounts":[1019425243,550353942],"labels":[1052860110,1199329878,1052860110,2511422538],"initContainers":[427890650,206006997],"annotations":[3797606639]}}'
       labels:
         habitat.sh/ring: default
         habitat.sh/service: web
@@ -80,9 +80,9 @@ spec:
                 for path in "$1"/* "$1"/.[!.]* "$1"/..?*; do
                   exists "$path" || continue
                   to=$2/${path##*/}
-                  [ -L "$path" ] || case $1$mounts in
+                  case $1$mounts in
                     *":$path:"*) continue ;;
-                    /hab/svc:* | *":$path/"*) [ -d "$path" ] && mkdir -p "$to" && { fill "$path" "$to"; continue; } ;;
+                    /hab/svc:* | *":$path/"*) [ -d "$path" ] && [ ! -L "$path" ] && mkdir -p "$to" && { fill "$path" "$to"; continue; } ;;
                   esac
                   if fits "$path"; then copy "$path" "$to"; else too_large="$too_large $path"; fi
                 done

@@ -27,29 +27,30 @@ spec:
           (
             for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
             export LC_ALL=C TZ=UTC0
-            copied=$(stat -c %y /habitat-svc/copied) began=$(stat -c %y /dev/fd)
-            find /habitat-svc/current /habitat-tmp/current \( -regex '/habitat-svc/current/[^/]*/data' -o -name "$(printf '*\n*')" \) -prune -o \
+            of_earlier_containers() { awk "\$0 > \"$(stat -c %y /habitat-svc/copied)\" && \$0 < \"$(stat -c %y /dev/fd)\""; }
+            data=$(stat -Lc %i /habitat-svc/current/web/data || echo 0)
+            find /habitat-svc/current /habitat-tmp/current \( -regex '/habitat-svc/current/[^/]*/data' -o -inum "$data" -o -name "$(printf '*\n*')" \) -prune -o \
               \( -type s -o -type d -name '*.lock' -o \
-              -type f -size -9 \( -iname 'pid' -o -iname '*.pid' -o -iname 'running_pid' -o -iname 'lock' -o -iname '*.lock' -o -iname '.x*-lock' \) -exec awk 'NF { exit !/^ *[0-9]+ *$/ }' {} \; \) -exec stat -c '%y %n' {} + |
-              awk "\$0 > \"$copied\" && \$0 < \"$began\"" | cut -d ' ' -f 4- | sort -r |
-              while IFS= read -r path; do rm -f "$path" || rmdir "$path"; done
+              -type f -size -9 \( -iname 'pid' -o -iname '*.pid' -o -iname 'pidfile' -o -iname 'running_pid' -o -iname 'lock' -o -iname '*.lock' -o -iname 'lockfile' -o -iname '*.lck' -o -iname '.x*-lock' \) -exec awk 'NF { exit !/^ *[0-9]+[ \r]*$/ }' {} \; \) -exec stat -c '%y %n' {} + |
+              of_earlier_containers | cut -d ' ' -f 4- | sort -r | while IFS= read -r path; do rm -f "$path" || rmdir "$path"; done
           cd /hab/svc || exit
           [ -k . ] && chmod 755 .
           is_read_only_link() {
-            [ -L "$1" ] && target=$(readlink -f "$1") && [ "$(stat -c %d "$target/")" = "$(stat -c %d /)" ] &&
-              ! { mkdir "$target/.habitat" && rmdir "$target/.habitat"; }
+            [ -L "$1" ] && [ ! "$(stat -c %y "$1" | of_earlier_containers)" ] && target=$(readlink -f "$1") &&
+              [ "$(stat -c %d "$target/")" = "$(stat -c %d /)" ] && ! { mkdir "$target/.habitat" && rmdir "$target/.habitat"; }
           }
           has_volume() { cut -d ' ' -f 2 /proc/mounts | sed 's/\\040/ /g; s|.*|:&/|' | grep -qF ":$target/"; }
-          fits() { room=; [ ! "$room" ] || [ "$(du -sk "$target" | cut -f 1)" -le "$room" ]; }
-          working_links() { find "$1" -type l -exec stat -Lc . {} +; }
-          service=web
+          fits() { [ ! "$room" ] || { size=$(du -sk "$target" | cut -f 1); [ "$size" -le "$room" ] && room=$((room - size)); }; }
+          service=web room=
           set -- $service/data $service/logs $service/var
           is_read_only_link $service && rm $service && mkdir $service && find "$target" -mindepth 1 -prune -exec ln -s {} $service \; &&
             set -- "$service"/*
           for link; do
-            is_read_only_link "$link" && ! has_volume && fits || continue
+            is_read_only_link "$link" || continue
+            ! has_volume && fits || { echo "habitat.sh: $target stays read-only: it contains a volume, or is too large"; continue; }
             mkdir "$link~"; cp -a "$target/." "$link~"; chmod u+rwx "$link~"
-            [ "$(working_links "$link~")" = "$(working_links "$target")" ] && rm "$link" && mv "$link~" "$link" || rm -rf "$link~"
+            (cd "$link~" && find . -type l ! -exec test -e {} \; -exec test -e "$target/{}" \; -exec ln -sf "$target/{}" {} \;)
+            rm "$link" && mv "$link~" "$link"
           done
           ) 2>/dev/null
           (
@@ -59,7 +60,7 @@ spec:
           for hab in hab /hab/pkgs/*/hab/*/*/bin/hab bio; do command -v "$hab" >/dev/null && exec "$hab" sup "$@"; done
           for launcher in /hab/pkgs/*/*-launcher/*/*/bin/*-launch; do :; done
           exec "$launcher" "$@"
-        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"f358cb1e31fbc417","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_LAUNCH_BINARY","HAB_RING_KEY","HOME"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers","habitat-sup","habitat-svc","habitat-launcher","habitat-cache","habitat-tmp","habitat-launch-script"],"volumeMounts":["/habitat","/hab/sup","/hab/svc","/hab/launcher","/hab/cache","/tmp","/habitat-svc","/habitat-tmp","/habitat-launch-script"],"securityContext":["fsGroup","fsGroupChangePolicy"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-image-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes","habitat.sh/launch-script"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","securityContext","initContainers"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,953502341,1675332324,2737695911],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2630291305,1563110872],"startupProbe":[986938903,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[3846790771,1432293148,1502264795,900344556,2152871757,1926409340,4261358659],"volumeMounts":[550353942,981794752,1405864031,3426196563,1882613590,2003159348,2306282350,476622192,4259250637],"securityContext":[841265288,1371960491],"labels":[1052860110,1199329878,1052860110,2511422538],"initContainers":[211568130],"annotations":[2983132361,3980410138]}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"f358cb1e31fbc417","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_LAUNCH_BINARY","HAB_RING_KEY","HOME"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers","habitat-sup","habitat-svc","habitat-launcher","habitat-cache","habitat-tmp","habitat-launch-script"],"volumeMounts":["/habitat","/hab/sup","/hab/svc","/hab/launcher","/hab/cache","/tmp","/habitat-svc","/habitat-tmp","/habitat-launch-script"],"securityContext":["fsGroup","fsGroupChangePolicy"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-image-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes","habitat.sh/launch-script"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","securityContext","initContainers"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,953502341,1675332324,2737695911],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2630291305,1563110872],"startupProbe":[986938903,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[3846790771,1432293148,1502264795,900344556,2152871757,1926409340,4261358659],"volumeMounts":[550353942,981794752,1405864031,3426196563,1882613590,2003159348,2306282350,476622192,4259250637],"securityContext":[841265288,1371960491],"labels":[1052860110,1199329878,1052860110,2511422538],"initContainers":[1504885500],"annotations":[2983132361,2556582330]}}'
     spec:
       containers:
         - name: web
@@ -230,9 +231,9 @@ spec:
                 for path in "$1"/* "$1"/.[!.]* "$1"/..?*; do
                   exists "$path" || continue
                   to=$2/${path##*/}
-                  [ -L "$path" ] || case $1$mounts in
+                  case $1$mounts in
                     *":$path:"*) continue ;;
-                    /hab/svc:* | *":$path/"*) [ -d "$path" ] && mkdir -p "$to" && { fill "$path" "$to"; continue; } ;;
+                    /hab/svc:* | *":$path/"*) [ -d "$path" ] && [ ! -L "$path" ] && mkdir -p "$to" && { fill "$path" "$to"; continue; } ;;
                   esac
                   if fits "$path"; then copy "$path" "$to"; else too_large="$too_large $path"; fi
                 done

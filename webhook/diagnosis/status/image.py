@@ -16,7 +16,7 @@ from webhook.inject.record import InjectionRecord
 from webhook.inject.shell import SHOW_SHELL, find_shell
 
 _REPLACE = "replace the pod, if an earlier version has injected it"
-_RAISE_LIMIT = "raise the limit on storage to more than twice their size"
+_RAISE_LIMIT = "raise the limit on storage to four times their size"
 _NO_SHELL = (
     "it needs /bin/sh; add that to the image, or set command: [hab, sup, run, ORIGIN/NAME] with "
     "habitat.sh/entrypoint: custom"

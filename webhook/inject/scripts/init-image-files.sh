@@ -40,11 +40,11 @@ fill() {
   for path in "$1"/* "$1"/.[!.]* "$1"/..?*; do
     exists "$path" || continue
     to=$2/${path##*/}
-    # A volume hides its mount point, but the runtime follows a link. Entries count on their own in the folder of a
-    # service, and in one that has a mount point.
-    [ -L "$path" ] || case $1$mounts in
+    # A volume takes the place of its mount point, even of a link, through which it could cover another volume. Entries
+    # count on their own in the folder of a service, and in one that has a mount point.
+    case $1$mounts in
       *":$path:"*) continue ;;
-      /hab/svc:* | *":$path/"*) [ -d "$path" ] && mkdir -p "$to" && { fill "$path" "$to"; continue; } ;;
+      /hab/svc:* | *":$path/"*) [ -d "$path" ] && [ ! -L "$path" ] && mkdir -p "$to" && { fill "$path" "$to"; continue; } ;;
     esac
     if fits "$path"; then copy "$path" "$to"; else too_large="$too_large $path"; fi
   done

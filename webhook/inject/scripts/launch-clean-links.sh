@@ -6,22 +6,23 @@ cd /hab/svc || exit
 [ -k . ] && chmod 755 .
 
 is_read_only_link() {
-  [ -L "$1" ] && target=$(readlink -f "$1") && [ "$(stat -c %d "$target/")" = "$(stat -c %d /)" ] &&
-    ! { mkdir "$target/.habitat" && rmdir "$target/.habitat"; }
+  [ -L "$1" ] && [ ! "$(stat -c %y "$1" | of_earlier_containers)" ] && target=$(readlink -f "$1") &&
+    [ "$(stat -c %d "$target/")" = "$(stat -c %d /)" ] && ! { mkdir "$target/.habitat" && rmdir "$target/.habitat"; }
 }
 # The second field is the mount point, with an escape for a space (proc_pid_mounts(5)).
 has_volume() { cut -d ' ' -f 2 /proc/mounts | sed 's/\\040/ /g; s|.*|:&/|' | grep -qF ":$target/"; }
-fits() { room=__ROOM__; [ ! "$room" ] || [ "$(du -sk "$target" | cut -f 1)" -le "$room" ]; }
-working_links() { find "$1" -type l -exec stat -Lc . {} +; }
+fits() { [ ! "$room" ] || { size=$(du -sk "$target" | cut -f 1); [ "$size" -le "$room" ] && room=$((room - size)); }; }
 
-service=__SERVICE__
+service=__SERVICE__ room=__ROOM__
 set -- $service/data $service/logs $service/var
 # The service's own folder becomes a folder of links, each of which is then judged on its own.
 is_read_only_link $service && rm $service && mkdir $service && find "$target" -mindepth 1 -prune -exec ln -s {} $service \; &&
   set -- "$service"/*
 for link; do
-  is_read_only_link "$link" && ! has_volume && fits || continue
+  is_read_only_link "$link" || continue
+  ! has_volume && fits || { echo "habitat.sh: $target stays read-only: it contains a volume, or is too large"; continue; }
   mkdir "$link~"; cp -a "$target/." "$link~"; chmod u+rwx "$link~"
-  # A relative link that leaves the folder, perhaps for a volume, would break.
-  [ "$(working_links "$link~")" = "$(working_links "$target")" ] && rm "$link" && mv "$link~" "$link" || rm -rf "$link~"
+  # A relative link that leaves the folder, perhaps for a volume, works only in its original place.
+  (cd "$link~" && find . -type l ! -exec test -e {} \; -exec test -e "$target/{}" \; -exec ln -sf "$target/{}" {} \;)
+  rm "$link" && mv "$link~" "$link"
 done
