@@ -1157,7 +1157,7 @@ spec:
         (variables.annotations.filter(k, !(k in variables.oldAnnotations) ||
         variables.annotations[k] != variables.oldAnnotations[k]) +
         variables.oldAnnotations.filter(k, !(k in variables.annotations)))
-        .filter(k, !(k in ['habitat.sh/peers', 'habitat.sh/config-generation',
+        .filter(k, !(k in ['habitat.sh/peers', 'habitat.sh/awaited-members', 'habitat.sh/config-generation',
         'habitat.sh/switchover', 'habitat.sh/switchover-refused', 'controller.kubernetes.io/pod-deletion-cost']))
     - name: foreignLabels
       expression: >-
@@ -1180,6 +1180,13 @@ spec:
       expression: "'habitat.sh/peers' in variables.annotations ? variables.annotations['habitat.sh/peers'] : ''"
     - name: oldPeers
       expression: "'habitat.sh/peers' in variables.oldAnnotations ? variables.oldAnnotations['habitat.sh/peers'] : ''"
+    - name: awaited
+      expression: >-
+        'habitat.sh/awaited-members' in variables.annotations ? variables.annotations['habitat.sh/awaited-members'] : ''
+    - name: oldAwaited
+      expression: >-
+        'habitat.sh/awaited-members' in variables.oldAnnotations ?
+        variables.oldAnnotations['habitat.sh/awaited-members'] : ''
     - name: generation
       expression: >-
         'habitat.sh/config-generation' in variables.annotations ?
@@ -1227,6 +1234,7 @@ spec:
       messageExpression: >-
         'besides the keys in the Helm value controller.allowedMetadataKeys, ' +
         'the controller of habitat-webhook may change the annotations habitat.sh/peers, habitat.sh/config-generation, ' +
+        'habitat.sh/awaited-members, ' +
         'habitat.sh/switchover, habitat.sh/switchover-refused and controller.kubernetes.io/pod-deletion-cost of a pod, ' +
         'and not these: ' +
         variables.foreignAnnotations.join(', ')
@@ -1251,6 +1259,11 @@ spec:
         the controller of habitat-webhook may set habitat.sh/peers only to lines of one IPv4 address each,
         0.x, 127.x and multicast excepted, with or without a port; no blank line, no name, no comment, no line break at
         the end, 1024 characters in all
+    - expression: >-
+        !variables.update || variables.awaited == variables.oldAwaited ||
+        size(variables.awaited) <= 1024 && variables.awaited.matches('^(none|[0-9. ]*)$')
+      reason: Forbidden
+      message: the controller of habitat-webhook may set habitat.sh/awaited-members only to IPv4 addresses, or to none
     - expression: >-
         !variables.update || variables.generation == variables.oldGeneration ||
         variables.generation.matches('^[a-z0-9]{0,64}$')

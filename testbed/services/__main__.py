@@ -27,6 +27,7 @@ from testbed.servers.builder import fake_builder
 from testbed.services import (
     age,
     apiserver_outage,
+    applied,
     availability,
     bind_edits,
     bind_restarts,
@@ -69,6 +70,7 @@ from testbed.services import (
 from testbed.services.connection import connected, require_tools
 from testbed.services.installation import limits, permissions, readme, repairs
 from testbed.services.packages import (
+    BINDING_GREETER,
     GREETER,
     HTTP_PORT,
     PLANS,
@@ -95,7 +97,7 @@ MODULES = (operations, cuts, web, volume, outage, data, availability, fencing, r
 MODULES += (gateway, orders, postgresql_lifecycle, binds, first, bound_databases, age, configuration, charts)
 MODULES += (fields, own_builder, rollouts)
 MODULES += (stopping, stopping_databases, probes)
-MODULES += (config_sources, config_from_env)
+MODULES += (config_sources, config_from_env, applied)
 MODULES += (bind_restarts, bind_edits, saved_state, restores)
 MODULES += (peerless, releases)
 MODULES += (rejections, apiserver_outage, hardening, neighbors)
@@ -198,7 +200,7 @@ def _installed_product(
     with contextlib.ExitStack() as cleanup:
         cluster, registry = cleanup.enter_context(connected(arguments.kubeconfig, scratch, keep=keep))
         product = Product(cluster, registry, cleanup.enter_context(fake_builder()), built[0], tree)
-        for ident in (*WEB.values(), *PROXIES.values(), REPORT, GREETER, RECONFIGURING_GREETER):
+        for ident in (*WEB.values(), *PROXIES.values(), REPORT, GREETER, BINDING_GREETER, RECONFIGURING_GREETER):
             product.builder.publish(ident, PLAN, f"port = {HTTP_PORT}\n", (HTTP_PORT,))
         for ident in (REDIS, RECONFIGURING_REDIS):
             product.builder.publish(ident, PLAN, REDIS_DEFAULTS, (REDIS_PORT,))

@@ -50,6 +50,8 @@ PROXIES = {form: f"acme/proxy/1.{n}.0/{RELEASE}" for n, form in enumerate(("firs
 """HAProxy in front of the bind `backend`, for each way in which a template can read a bind. It does not reload."""
 GREETER, RECONFIGURING_GREETER = (f"acme/greeter/1.{n}.0/{RELEASE}" for n in range(2))
 """HAProxy, which responds with its setting `greeting`, or with its file `page`. The second package reloads."""
+BINDING_GREETER = f"acme/greeter/1.2.0/{RELEASE}"
+"""It does not start without the bind `backend`."""
 REPORT = f"acme/report/1.0.0/{RELEASE}"
 """It binds to PostgreSQL with a password, and runs a query for each request to REPORT_PATH."""
 REPORT_PATH = "/cgi-bin/query"
@@ -226,6 +228,7 @@ def _build(folder: Path, programs: Mapping[str, Path], version: str) -> None:
     defaults = f'port = {HTTP_PORT}\ntimeout = "5s"\ngreeting = ""\n'
     greeter = {**haproxy, "config/haproxy.conf": _GREETER_CONFIG, "default.toml": defaults}
     _service(origins, GREETER, HTTP_PORT, run, greeter)
+    _service(origins, BINDING_GREETER, HTTP_PORT, run, greeter, BINDS="backend=port")
     _service(
         origins, RECONFIGURING_GREETER, HTTP_PORT, f"{run} -W", greeter | {"hooks/reconfigure": _GREETER_RECONFIGURE}
     )

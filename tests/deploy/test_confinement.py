@@ -22,6 +22,7 @@ from tests.deploy.confined import (
 
 ANNOTATION, LABEL = "/metadata/annotations/{}", "/metadata/labels/{}"
 PEERS, GENERATION = ANNOTATION.format("habitat.sh~1peers"), ANNOTATION.format("habitat.sh~1config-generation")
+AWAITED = ANNOTATION.format("habitat.sh~1awaited-members")
 COST = ANNOTATION.format("controller.kubernetes.io~1pod-deletion-cost")
 LEADER, FOLLOWER = LABEL.format("habitat.sh~1leader"), LABEL.format("habitat.sh~1follower")
 SWITCHOVER, REFUSED = ANNOTATION.format("habitat.sh~1switchover"), ANNOTATION.format("habitat.sh~1switchover-refused")
@@ -40,6 +41,7 @@ def test_peers_of_an_injected_pod_are_written_changed_and_removed(confined: Conf
 def test_generation_role_labels_and_deletion_cost_are_written_and_removed(confined: Confined, pod: str) -> None:
     for path, values in {
         GENERATION: ("a1", "0" * 64),
+        AWAITED: ("none", "10.0.0.1 10.0.0.2", ""),
         LEADER: ("true", "false"),
         FOLLOWER: ("true",),
         COST: ("1000",),
@@ -283,3 +285,8 @@ def test_other_accounts_are_not_held_by_the_policies(
         )
         assert confined.request("DELETE", f"{namespace_path}/{kind}/any", token=token) == PASSED
     assert confined.request("DELETE", pod, token=token) == PASSED
+
+
+@pytest.mark.parametrize("value", ["*", "none\n", "$(id)", "1" * 1025], ids=lambda value: ascii(value[:8]))
+def test_awaited_members_that_are_no_addresses_are_refused(confined: Confined, shared_pod: str, value: str) -> None:
+    assert "only to IPv4 addresses, or to none" in confined.refused("PATCH", shared_pod, add(AWAITED, value))

@@ -16,6 +16,7 @@ MESSAGES: dict[MessageKind, str] = {
     MessageKind.RESULT: "The result of an election, for a member that missed it.",
     MessageKind.HOLD: "An election stays open until the controller appoints a leader.",
     MessageKind.COPY: "The service of a member, for another member that needs it before gossip brings it.",
+    MessageKind.APPLIED: "The applied configuration or the uploaded files of a group, for a member that lacks them.",
     MessageKind.FIRST: "A Ready pod becomes `first` in a bind to a service group.",
     MessageKind.SERVICE_BIND: "The address and the exports of a Service, for a pod that binds to it.",
 }

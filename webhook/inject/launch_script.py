@@ -5,7 +5,8 @@ The pod carries `scripts/launch.sh` in an annotation, which the kubelet projects
 | step | a pod gets it |
 |---|---|
 | `image_files.py` | with an injected emptyDir on /hab/svc or /tmp |
-| `saved_state.py` | in a leader group with data, or if /hab/sup is a volume |
+| `saved_state.py` | in a leader group with data, with `habitat.sh/wait-for-ring`, or if /hab/sup is a volume |
+| `ring_wait.py` | with `habitat.sh/wait-for-ring` |
 | `config_script.py` | with `habitat.sh/config-from-env` |
 """
 
@@ -16,9 +17,9 @@ from collections.abc import Mapping
 from typing import Any
 
 from webhook.common.findings.pod_warnings import PodWarning
-from webhook.common.names.keys import LAUNCH_SCRIPT
+from webhook.common.names.keys import AWAITED_MEMBERS, LAUNCH_SCRIPT
 from webhook.common.objects.raw import mapping, sequence
-from webhook.inject import config_script, lifecycle, saved_state, shutdown
+from webhook.inject import config_script, lifecycle, ring_wait, saved_state, shutdown
 from webhook.inject.annotations.config_from_env import CONFIG_FROM_ENV, LAUNCHER_VARIABLE, build_template
 from webhook.inject.annotations.consistency import config_variable
 from webhook.inject.annotations.problems import ProblemCollector
@@ -57,7 +58,10 @@ def prepare(
     keeps_data = options.topology == "leader" and not options.stateless
     on_volume = saved_state.must_discard(options, pod_spec, storage)
     would_resume = keeps_data and on_volume
-    path = shell.path if shell.is_known or copy.container else ""
+    waits = options.wait_for_ring and ring_wait.can_wait(
+        spec, pod_spec, shell, storage, _obstacle(container, has_shell=bool(shell.path)), collector
+    )
+    path = shell.path if shell.is_known or copy.container or waits else ""
     if not path and would_resume and lifecycle.gets_script(target, pod_spec, options):
         path = shell.path  # A leader's data counts for more than the risk that this hook's shell is missing.
     if obstacle := _obstacle(container, has_shell=bool(path)):
@@ -68,14 +72,20 @@ def prepare(
     files: list[Fields] = [
         {"path": "launch", "fieldRef": {"fieldPath": f"metadata.annotations['{LAUNCH_SCRIPT}']"}, "mode": 0o555}
     ]
-    if keeps_data and saved_state.can_rejoin(container, pod_spec):
+    if keeps_data and saved_state.has_own_shared_memory(container, pod_spec):
         steps.append(saved_state.rejoin(f"/{SCRIPT_VOLUME}/labels", on_volume=on_volume))
         files.append({"path": "labels", "fieldRef": {"fieldPath": "metadata.labels"}})
+    elif waits and (on_volume or saved_state.has_own_shared_memory(container, pod_spec)):
+        steps.append(saved_state.keep_applied(on_volume=on_volume))
     else:
         steps += [saved_state.NEW_MEMBER] if on_volume else []
         steps += [saved_state.report_shared_memory(collector)] if keeps_data else []
     if options.config_from_env:
         steps.append(config_script.step(spec.service))
+    if waits:
+        steps.append(ring_wait.step(spec, f"/{SCRIPT_VOLUME}"))
+        members = {"fieldPath": f"metadata.annotations['{AWAITED_MEMBERS}']"}
+        files.append({"path": ring_wait.MEMBERS_FILE, "fieldRef": members})
     if not any(steps):
         return {}
     storage.add_volume(SCRIPT_VOLUME, {"downwardAPI": {"items": files}})

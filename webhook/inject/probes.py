@@ -145,7 +145,8 @@ def _was_injected(liveness_probe: Fields, earlier: EarlierChoices) -> bool:
 def _may_wait_for_peers(spec: SupervisorSpec) -> bool:
     """Return whether the service may wait for other pods before it starts. Its health is 500 until then."""
     options = spec.options
-    return options.topology == "leader" or (bool(options.bind) and options.binding_mode != "relaxed")
+    waits_for_binds = bool(options.bind) and options.binding_mode != "relaxed"
+    return options.topology == "leader" or waits_for_binds or bool(options.wait_for_ring)
 
 
 def _http_path(probe: Any) -> Any:
@@ -204,18 +205,18 @@ def _gateway_probe(
     path = (spec.has_managed_token and shell.path) or DEFAULT_PATH
     watches = name == "readiness" and has_token and not earlier.has_short_readiness_timeout
     script = gateway_scripts.watch if watches else gateway_scripts.query_once
-    action = {"exec": {"command": [path, "-c", script(_wget_command(spec, route, has_token=has_token))]}}
+    action = {"exec": {"command": [path, "-c", script(wget_command(spec, route, has_token=has_token))]}}
     if has_token:
         return action, _TOKEN_TIMING[name]
     return action, _LOCAL_READINESS if name == "readiness" and not spec.options.restart_delay else _TIMING[name]
 
 
-def _wget_command(spec: SupervisorSpec, route: str, *, has_token: bool) -> str:
+def wget_command(spec: SupervisorSpec, route: str, *, has_token: bool, output: str = "/dev/null") -> str:
     """Return the shell command that queries the gateway from inside the container."""
     scheme, (host, _) = _scheme(spec), _gateway_address(spec)
     header = f'--header "Authorization: Bearer ${GATEWAY_TOKEN_VARIABLE}" ' if has_token else ""
     insecure = "--no-check-certificate " if scheme == "https" else ""
-    return f'wget -q -O /dev/null {insecure}{header}"{scheme}://{host}:{spec.options.http_port}{route}"'
+    return f'wget -q -O {output} {insecure}{header}"{scheme}://{host}:{spec.options.http_port}{route}"'
 
 
 def _scheme(spec: SupervisorSpec) -> str:

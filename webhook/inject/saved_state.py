@@ -1,6 +1,7 @@
 """Write the step of the launch script that makes a restarted container a new member of its ring.
 
-The step has two forms, `scripts/launch-new-member.sh` and `scripts/launch-rejoin.sh`, whose comments have the reasons.
+The step has three forms, whose comments have the reasons: `launch-new-member.sh`, `launch-rejoin.sh`, and
+`launch-keep-applied.sh` in `scripts`.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ SAVE_SECONDS = 5
 NEW_MEMBER = Script("launch-new-member.sh").render()
 _REJOIN = Script("launch-rejoin.sh")
 _UNPROTECTED = PodWarning.RESTART_UNPROTECTED.meaning.partition(":")[0]
-_LINK = Script("launch-rejoin-link.sh").render(unprotected=_UNPROTECTED).rstrip()
+_KEEP_APPLIED, _LINK = Script("launch-keep-applied.sh"), Script("launch-rejoin-link.sh")
 
 
 @cache
@@ -36,14 +37,21 @@ def rejoin(labels_path: str, *, on_volume: bool) -> str:
     """Return the step for a leader group with data. In other groups, its low id would become `first` in all binds."""
     return _REJOIN.render(
         labels=labels_path,
-        link="" if on_volume else _LINK,
+        link="" if on_volume else _LINK.render(unprotected=_UNPROTECTED).rstrip(),
         tries=round(WAIT_SECONDS / POLL_SECONDS),
         poll_seconds=POLL_SECONDS,
         save_seconds=SAVE_SECONDS,
     )
 
 
-def can_rejoin(container: Mapping[str, Any], pod_spec: Mapping[str, Any]) -> bool:
+@cache
+def keep_applied(*, on_volume: bool) -> str:
+    """Return the step for a pod that waits for its ring."""
+    link = "" if on_volume else _LINK.render(unprotected="a restart can lose the applied configuration").rstrip()
+    return _KEEP_APPLIED.render(link=link, save_seconds=SAVE_SECONDS)
+
+
+def has_own_shared_memory(container: Mapping[str, Any], pod_spec: Mapping[str, Any]) -> bool:
     """Return whether /dev/shm belongs to this pod alone, and is empty after a reboot."""
     if not (mount := mount_containing(container, "/dev/shm")):  # noqa: S108 - a path in the container
         return not pod_spec.get("hostIPC")

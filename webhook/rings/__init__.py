@@ -1,7 +1,9 @@
 """Decide what each ring needs, without any I/O. The folders of the same names in `webhook.controller` carry it out.
 
-`core` and `configuration` plan from the pods alone. `healing`, `leaders`, and `binds` also use what the Supervisors
-report, and each plans `messages` to them. `gossip` encodes and decodes their protocol, and `observation` keeps track of
+`core` and `configuration` plan from the pods alone. `healing`, `leaders`, `binds`, and `newcomers` also use what the
+Supervisors report, and each plans `messages` to them.
+
+`gossip` encodes and decodes their protocol, and `observation` keeps track of
 their reports. `rounds` puts these together: start reading at `rounds/runner.py`. `reporting` summarizes the result for
 Events and `status`. Tests run the same code against simulated Supervisors, in virtual time.
 
@@ -20,7 +22,7 @@ Design decisions:
 - New pods also get a list of peers. The controller may be unable to reach them. A list must be right at the first
   attempt, so `core/peers.py` prefers members that have certainly joined. Until a member has joined, all lists of a ring
   name the same three pods, because random lists often partition a new ring.
-- Messages are encoded by our own code, and sealed by PyNaCl. Four messages and a fixed greeting take a
+- Messages are encoded by our own code, and sealed by PyNaCl. Six messages and a fixed greeting take a
   few lines each. `protobuf` and `pyzmq` would add megabytes to the controller's memory. PyNaCl calls libsodium, as the
   Supervisor does.
 """

@@ -33,6 +33,7 @@ class MessageKind(StrEnum):
     RESULT = "result"
     HOLD = "hold"
     COPY = "copy"
+    APPLIED = "applied"
     FIRST = "first"
     SERVICE_BIND = "service-bind"
 

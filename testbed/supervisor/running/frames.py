@@ -10,10 +10,10 @@ from nacl.exceptions import CryptoError
 from nacl.secret import SecretBox
 
 from testbed.supervisor.running.election import Election, Status
-from testbed.supervisor.running.gossip import Known, ServiceEntry
+from testbed.supervisor.running.gossip import AppliedEntry, Known, ServiceEntry
 from testbed.supervisor.running.peersfile import with_port
 
-MEMBER, SERVICE, ELECTION, DEPARTURE = 1, 2, 3, 9
+MEMBER, SERVICE, ELECTION, CONFIG, FILE, DEPARTURE = 1, 2, 3, 4, 5, 9
 SYS_FIELDS = ("ip", "hostname", "gossip_ip", "gossip_port", "http_gateway_ip", "http_gateway_port")
 Fields = dict[int, list["int | bytes"]]
 
@@ -29,7 +29,9 @@ class Departure:
     member: str
 
 
-def read(frame: bytes, key: bytes | None) -> tuple[str, Known] | ServiceEntry | Election | Departure | None:
+def read(
+    frame: bytes, key: bytes | None
+) -> tuple[str, Known] | ServiceEntry | Election | AppliedEntry | Departure | None:
     """Return the rumor in a frame, or None if a Supervisor with this key ignores the frame."""
     try:
         wire = _fields(frame)
@@ -42,6 +44,11 @@ def read(frame: bytes, key: bytes | None) -> tuple[str, Known] | ServiceEntry | 
             return _member(_fields(_bytes(rumor, 4)))
         if kind == SERVICE:
             return _service(_fields(_bytes(rumor, 5)))
+        if kind in (CONFIG, FILE):
+            fields = _fields(_bytes(rumor, 6 if kind == CONFIG else 7))
+            content, file = (_bytes(fields, 4), None) if kind == CONFIG else (_bytes(fields, 5), _text(fields, 4))
+            encrypted = bool(_number(fields, 3))
+            return AppliedEntry(_text(fields, 1), _number(fields, 2), content, file, encrypted, _text(rumor, 3))
         if kind == DEPARTURE:
             return Departure(_text(_fields(_bytes(rumor, 9)), 1))
         return _election(_text(rumor, 3), _fields(_bytes(rumor, 8))) if kind == ELECTION else None

@@ -9,7 +9,7 @@ from collections.abc import Collection, Mapping
 from typing import Any
 
 from testbed.supervisor.running.election import Election, Status
-from testbed.supervisor.running.gossip import Known, ServiceEntry
+from testbed.supervisor.running.gossip import AppliedEntry, Known, ServiceEntry
 from testbed.supervisor.running.peersfile import GOSSIP_PORT
 from testbed.supervisor.running.service import ProcessStatus
 
@@ -42,6 +42,18 @@ def butterfly(
         "service": {"list": rumors},
         "election": {"list": elections},
     }
+
+
+def applied_stores(entries: Collection[AppliedEntry]) -> dict[str, Any]:
+    """Return the part of that response with configurations and files."""
+    configs, files = dict[str, Any](), dict[str, Any]()
+    for entry in entries:
+        fields = {"from_id": entry.sender, "incarnation": entry.incarnation, "encrypted": entry.encrypted}
+        if entry.file is None:
+            configs[entry.group] = {"service_config": fields | {"config": list(entry.content)}}
+        else:
+            files.setdefault(entry.group, {})[entry.file] = fields | {"body": list(entry.content)}
+    return {"service_config": {"list": configs}, "service_file": {"list": files}}
 
 
 def _member(identity: str, known: Known) -> dict[str, Any]:

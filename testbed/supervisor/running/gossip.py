@@ -40,9 +40,9 @@ DEPARTURE_FANOUT = 10
 ALIVE, SUSPECT, CONFIRMED, DEPARTED = range(4)
 
 Rumor = tuple[str, str]
-"""The kind of a rumor (MEMBER, SERVICE or ELECTION), and the member or the service group that is its subject."""
+"""The kind of a rumor, and the member, the service group, or the file that is its subject."""
 
-MEMBER, SERVICE, ELECTION = "member", "service", "election"
+MEMBER, SERVICE, ELECTION, APPLIED = "member", "service", "election", "applied"
 
 
 class Network(Protocol):
@@ -70,6 +70,22 @@ class ServiceEntry:
     package: str
     sys: Mapping[str, Any]
     exports: Mapping[str, Any]
+
+
+@dataclass(frozen=True, slots=True)
+class AppliedEntry:
+    """The rumor of `hab file upload`, or without a file name, that of `hab config apply`."""
+
+    group: str
+    incarnation: int
+    content: bytes
+    file: str | None = None
+    encrypted: bool = False
+    sender: str = "butterflyclient"
+
+    @property
+    def name(self) -> str:
+        return self.group if self.file is None else f"{self.group}/{self.file}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -131,6 +147,7 @@ class Gossip:
         self.members: dict[str, Known] = {}
         self.rumors: dict[str, Mapping[str, ServiceEntry]] = {}  # The Service rumors, by member and by group.
         self.elections: dict[str, Election] = {}
+        self.applied: Mapping[str, AppliedEntry] = {}
         self.on_elected: Callable[[], None] = lambda: None
         """This is called when the members' votes, and not a finished rumor, make this member the leader."""
         self.initial: list[str] = []
@@ -300,8 +317,16 @@ class Gossip:
             elif kind == SERVICE:
                 for entry in self.rumors[subject].values():
                     other.receive_service(entry)
+            elif kind == APPLIED:
+                other.receive_applied(self.applied[subject])
             else:
                 other.receive_election(self.elections[subject])
+
+    def receive_applied(self, entry: AppliedEntry) -> None:
+        known = self.applied.get(entry.name)
+        if known is None or known.incarnation < entry.incarnation:
+            self.applied = {**self.applied, entry.name: entry}
+            self.heat.start((APPLIED, entry.name))
 
     # -- members -------------------------------------------------------------------------------------------------------
     def receive_member(self, identity: str, entry: Known) -> None:

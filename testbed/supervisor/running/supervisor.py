@@ -8,6 +8,7 @@ The model includes each behavior that can break a ring:
   It is then the same member, and loads its rumors. After SIGTERM, they say that it has departed.
 - After a panic, the launcher starts it again as the same member, and it adopts its service without running a hook.
 - A service in leader topology starts when an election has finished, and keeps running whatever happens to its ring.
+- A service starts at once, and gets its group's applied configuration whenever that arrives.
 - Services follow the census, which can miss the last rumor that arrived.
 - A service with strict binds starts when each bound group has a live member with the required exports.
 - `first` of a bind is the leader, or else the lowest member id that was ever seen in the group, alive or not.
@@ -24,6 +25,7 @@ from random import Random
 from typing import Any
 
 from testbed.supervisor.running import gateway
+from testbed.supervisor.running.applied import AppliedCensus
 from testbed.supervisor.running.clock import Clock
 from testbed.supervisor.running.election import Election
 from testbed.supervisor.running.fencing import FencingService
@@ -35,6 +37,7 @@ from testbed.supervisor.running.gossip import (
     PUSH_SECONDS,
     SERVICE,
     SUSPECT,
+    AppliedEntry,
     Gossip,
     Known,
     Network,
@@ -73,6 +76,7 @@ class Supervisor(Gossip):
     `leads` says that this has the leader topology. `binds` maps the name of each bind to a service group.
     `required` has the exports that each bind needs, and `exported` the names of the settings that the service exports.
     `exited` is called with the exit code if the process ends by itself. `storage` is the service's data directory.
+    The service is not loaded before `is_desired_up` returns True, which stands for the state in its spec.
     """
 
     def __init__(
@@ -98,6 +102,7 @@ class Supervisor(Gossip):
         required: Mapping[str, Collection[str]] | None = None,
         exported: Collection[str] = ("port",),
         read_config: Callable[[], str] = str,
+        is_desired_up: Callable[[], bool] = lambda: True,
         package: Package = HEALTHY,
         storage: Storage | None = None,
         exited: Callable[[int], None] = lambda code: None,
@@ -115,6 +120,8 @@ class Supervisor(Gossip):
         self._config: dict[str, Any] = {}
         self._bind_leaders: dict[str, str] = {}  # The census keeps a leader while the next election is open.
         self.exited, self._read_config, self._log = exited, read_config, log
+        self._is_desired_up, self.is_loaded = is_desired_up, False
+        self.applied_census = AppliedCensus(group)
         self.running = True
         self.on_ended: list[Callable[[], None]] = []
         """These are called when the process ends, as its kernel then closes its connections."""
@@ -171,9 +178,8 @@ class Supervisor(Gossip):
         self._log("hab-sup(MR): Starting gossip-listener on 0.0.0.0:9638")
         self._log("hab-sup(MR): Starting http-gateway on 0.0.0.0:9631")
         self._load_saved_state()
-        self._config_text = None
-        self._load_config()
-        self._stand()
+        self._config_text, self.is_loaded = None, False
+        self._load_service()
         self.round()  # The file has not been read yet, so the first ping is sent in the second round.
         self._peers_text = self.file() if self.file else None
         self._main_loop()
@@ -181,11 +187,20 @@ class Supervisor(Gossip):
             self._after(self.random.uniform(0, POLL_SECONDS), self._watch_peers_file)
         self._after(self.random.uniform(0, PUSH_SECONDS), self.push)
 
+    def _load_service(self) -> None:
+        if not self.is_loaded and self._is_desired_up():
+            self.is_loaded = True
+            self.applied_census.write_files(only_changed=False)
+            self._load_config()
+            self._stand()
+
     def _load_saved_state(self) -> None:
         """Load the rumors as `read_into` in butterfly's rumor/dat_file.rs does. It does not refute its own entry."""
         saved = self.saved
         self.members, self.rumors, self.elections = {}, dict(saved.rumors), dict(saved.elections)
-        self._departures = set(saved.departures)
+        self._departures, self.applied = set(saved.departures), {}
+        for entry in saved.applied.values():
+            self.receive_applied(entry)
         for identity, known in saved.members.items():
             self._store_member(identity, known)
         for identity in self.rumors:
@@ -197,7 +212,7 @@ class Supervisor(Gossip):
     def _save_state(self) -> None:
         saved, self._saved_at = self.saved, self.clock.now
         saved.members, saved.rumors, saved.elections = dict(self.members), dict(self.rumors), dict(self.elections)
-        saved.departures = frozenset(self._departures)
+        saved.departures, saved.applied = frozenset(self._departures), self.applied
 
     def _load_config(self) -> None:
         """Announce the service with its exports, whenever its configuration has changed. Invalid TOML is ignored."""
@@ -284,6 +299,7 @@ class Supervisor(Gossip):
         """Load the peers while no member is known, update the election and the gateway, and then the service."""
         if not self.running:
             return
+        self._load_service()
         if self._peers_changed and self.file is not None and not self.members:
             self._peers_changed = False
             self._load_peers()
@@ -301,14 +317,21 @@ class Supervisor(Gossip):
             return
         if self.clock.now - self._saved_at >= self._persist_seconds:
             self._save_state()
+        if self.is_loaded:
+            self._step_service()
+        self._after(LOOP_SECONDS, self._main_loop)
+
+    def _step_service(self) -> None:
         self._load_config()
+        if self.applied and not self.unsatisfied_binds:
+            self.applied_census.write_files(only_changed=True)
         if self._service_must_wait():
             self.service.wait()
         else:
-            self.service.step(self.census_leader, self._read_config())
-        self._after(LOOP_SECONDS, self._main_loop)
+            self.service.step(self.census_leader, self._read_config() + self.applied_census.config)
 
     def _update_census(self) -> None:
+        self.applied_census.update(self.applied)
         bound = (self.elections.get(group) for group in self.binds.values())
         self._bind_leaders |= {election.group: election.leader for election in bound if election and election.finished}
         election = self.elections.get(self.group) if self.leads else None
@@ -406,6 +429,8 @@ class Supervisor(Gossip):
             self.receive_member(*rumor)
         elif isinstance(rumor, ServiceEntry):
             self.receive_service(rumor)
+        elif isinstance(rumor, AppliedEntry):
+            self.receive_applied(rumor)
         elif isinstance(rumor, Departure):
             self._departures.add(rumor.member)
             self.heat.forget(rumor.member)
@@ -418,7 +443,12 @@ class Supervisor(Gossip):
                 self.on_term_raised()
 
     def butterfly(self) -> dict[str, Any]:
-        return gateway.butterfly(*self.shown, self._shown_rumors)
+        applied = gateway.applied_stores(self.applied_census.entries.values())
+        return gateway.butterfly(*self.shown, self._shown_rumors) | applied
+
+    def addresses_in_census(self) -> set[str]:
+        """Return `gossip_ip` of each member that is known with a service."""
+        return {known.address for identity, known in self.shown[0].items() if identity in self._shown_rumors}
 
     def services(self) -> list[dict[str, Any]]:
         sys = {"member_id": self.identity, "hostname": self.hostname, "ip": self.address}

@@ -12,10 +12,10 @@
   path: /Deployment habitat-webhook/spec/template/spec/containers/0/env
   value:
   - {name: HABITAT_WEBHOOK_GOSSIP, value: none}
-- {op: replace, path: /ValidatingAdmissionPolicy habitat-webhook-controller-pods/spec/variables/6/expression, value: '(variables.annotations.filter(k, !(k in variables.oldAnnotations) || variables.annotations[k] != variables.oldAnnotations[k]) + variables.oldAnnotations.filter(k, !(k in variables.annotations))) .filter(k, !(k in [''habitat.sh/peers'', ''habitat.sh/config-generation'', ''habitat.sh/switchover'', ''habitat.sh/switchover-refused'', ''controller.kubernetes.io/pod-deletion-cost''])).filter(k, !(k in ["example.com/touched"]))'}
+- {op: replace, path: /ValidatingAdmissionPolicy habitat-webhook-controller-pods/spec/variables/6/expression, value: '(variables.annotations.filter(k, !(k in variables.oldAnnotations) || variables.annotations[k] != variables.oldAnnotations[k]) + variables.oldAnnotations.filter(k, !(k in variables.annotations))) .filter(k, !(k in [''habitat.sh/peers'', ''habitat.sh/awaited-members'', ''habitat.sh/config-generation'', ''habitat.sh/switchover'', ''habitat.sh/switchover-refused'', ''controller.kubernetes.io/pod-deletion-cost''])).filter(k, !(k in ["example.com/touched"]))'}
 - {op: replace, path: /ValidatingAdmissionPolicy habitat-webhook-controller-pods/spec/variables/7/expression, value: '(variables.labels.filter(k, !(k in variables.oldLabels) || variables.labels[k] != variables.oldLabels[k]) + variables.oldLabels.filter(k, !(k in variables.labels))) .filter(k, !(k in [''habitat.sh/leader'', ''habitat.sh/follower''])).filter(k, !(k in ["example.com/touched"]))'}
 - op: add
-  path: /ValidatingAdmissionPolicy habitat-webhook-controller-pods/spec/validations/8
+  path: /ValidatingAdmissionPolicy habitat-webhook-controller-pods/spec/validations/9
   value: {expression: '!variables.update || [''habitat.sh/leader'', ''habitat.sh/follower''].all(k, !(k in variables.labels) || k in variables.oldLabels && variables.labels[k] == variables.oldLabels[k])', reason: Forbidden, message: 'with rings.gossip=none, the controller of habitat-webhook may only remove the labels of leaders and followers'}
 - op: add
   path: /ClusterRole habitat-webhook-watch-secrets

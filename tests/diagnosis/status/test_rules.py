@@ -17,6 +17,7 @@ from webhook.diagnosis.status.report import PeerListState, PodState, Presence, R
 from webhook.rings.core import service
 from webhook.rings.core.pod_parser import ring_pod
 from webhook.rings.core.pods import RingPod
+from webhook.rings.newcomers.applied import AppliedSummary
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.reporting.health import NameSample, RingHealth, to_text
 
@@ -314,3 +315,14 @@ def test_wrong_lists_are_no_finding_in_a_ring_that_is_whole() -> None:
     assert_findings(report_with_health(RingHealth(3, lost=ONE), *islands), "Islands", "RingSplit")
     assert_findings(report_with_health(RingHealth(2), *islands), "Islands")  # two pods have started since the report
     assert_findings(report_with_health(RingHealth(3), pod("a"), B, pod("c")))
+
+
+@pytest.mark.parametrize("waits", [True, False])
+def test_applied_values_are_a_note_that_names_the_annotation_for_pods_without_it(waits: bool) -> None:
+    others = (AppliedSummary(f"{'x' * 60}.{n}", True, 0) for n in range(30))
+    text = to_text(RingHealth(members=2, applied=(AppliedSummary(A.service_group, True, 2), *others)))
+    pods = [with_fields(member, waits_for_ring=waits) for member in COUPLE]
+    [note] = report(*pods, services=[with_ring_state(service.desired_service(RING), text)]).all_findings
+    assert (note.kind.code, note.kind.severity) == ("StoredOnlyInRing", Severity.NOTE)
+    assert "values from hab config apply and 2 files from hab file upload" in note.message
+    assert ("wait-for-ring" in note.advice) is not waits

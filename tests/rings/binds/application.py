@@ -12,7 +12,9 @@ from testbed.supervisor.age import former_members
 from testbed.supervisor.lab import Lab
 from testbed.supervisor.running.supervisor import Supervisor
 from webhook.inject.annotations.binds import ServiceBind
+from webhook.inject.ring_wait import WAIT_SECONDS
 from webhook.rings.binds.bound_services import bound_service
+from webhook.rings.core.awaited import awaited_hosts
 from webhook.rings.core.selectable import selectable
 from webhook.rings.observation.client import Disconnect, ProbeError
 from webhook.rings.rounds.result import RoundResult
@@ -120,6 +122,7 @@ class Application:
                 saved=saved,
                 file=lambda: "\n".join(peers),
                 read_config=lambda: self.configs[pod.address],
+                is_desired_up=lambda: not pod.waits_for_ring or self._has_heard_ring(address),
                 leads=pod.has_leader_topology,
                 **options,
             )
@@ -129,6 +132,12 @@ class Application:
         if ready_after is not None:
             self.lab.clock.after(ready_after, lambda: self.change(pod.address, ready=True, unready_since=None))
         return pod.address
+
+    def _has_heard_ring(self, address):
+        """Decide as launch-wait.sh does."""
+        awaited = awaited_hosts(list(self.pods.values()), self.now).get(self.pods[address].uid, ())
+        has_given_up = self.now - self.pods[address].running_since >= WAIT_SECONDS
+        return has_given_up or self.lab.listening[address].addresses_in_census().issuperset(awaited)
 
     def change(self, address, **fields):
         if address in self.pods:

@@ -82,11 +82,11 @@ def test_round_probes_only_the_leader_and_one_other_member_while_nothing_is_wron
     assert 6 <= ring.client.fetch_state.call_count <= 12
 
 
-def test_round_only_identifies_a_single_pod_that_elects_no_leader(ring: Ring) -> None:
+def test_single_pod_that_elects_no_leader_is_not_probed_in_each_round(ring: Ring) -> None:
     runner = RoundRunner(ring.client)
     for _ in range(5):
         runner.run([pod(1, address=A, has_leader_topology=False)], NOW)
-    assert [call[0] for call in ring.client.mock_calls] == ["identify"]
+    assert [call[0] for call in ring.client.mock_calls] == ["identify", "fetch_state"]
 
 
 def test_leader_of_a_very_large_group_is_certain_after_a_few_rounds() -> None:

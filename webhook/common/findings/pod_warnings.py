@@ -142,6 +142,11 @@ class PodWarning(WarningKind, Enum):
         "a member that restarts while no controller runs can erase the data: mount a Memory emptyDir at /dev/shm",
         "See [Restarts of the container](what-is-injected.md#restarts-of-the-container).",
     )
+    CANNOT_WAIT_FOR_RING = (
+        "CannotWaitForRing",
+        "habitat.sh/wait-for-ring has no effect: {obstacle}",
+        "See [Wait for the ring](configuration.md#wait-for-the-ring).",
+    )
 
     # Fields of the pod
     HOST_NETWORK = (

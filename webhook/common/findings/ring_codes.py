@@ -404,6 +404,16 @@ class RingCode(FindingKind, Enum):
             f"fresh ring removes those that exist, see {_OLD_RINGS} for both."
         ),
     )
+    STORED_ONLY_IN_RING = (
+        "StoredOnlyInRing",
+        Severity.NOTE,
+        "Applied values and uploaded files override the manifest, and end with the ring's last pod.",
+        (
+            "To keep them, move values to habitat.sh/config-map or habitat.sh/config-secret, and files to "
+            f"habitat.sh/files-secret: {DOCS_URL}/configuration.md#move-them-into-the-manifest"
+        ),
+        Trait.STATUS_ONLY,
+    )
     RESPONSE_TOO_LARGE = (
         "ResponseTooLarge",
         Severity.ERROR,

@@ -23,6 +23,7 @@ CHECKS_REPLICATION = PREFIX + "checks-replication"
 INJECTED = PREFIX + "injected"
 LAUNCH_SCRIPT = PREFIX + "launch-script"
 PEERS = PREFIX + "peers"
+AWAITED_MEMBERS = PREFIX + "awaited-members"
 CONFIG_GENERATION = PREFIX + "config-generation"
 SWITCHOVER = PREFIX + "switchover"
 SWITCHOVER_REFUSED = PREFIX + "switchover-refused"
@@ -32,8 +33,9 @@ EVICTABLE_VOLUMES = "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volume
 
 WRITTEN: Mapping[str, str] = {
     INJECTED: "A record of what was injected.",
-    LAUNCH_SCRIPT: "The script that runs before each Supervisor, for `config-from-env` or to handle restarts.",
+    LAUNCH_SCRIPT: "The script that runs before each Supervisor, for `config-from-env`, `wait-for-ring`, or restarts.",
     PEERS: "The addresses of the pod's peers, written by the controller.",
+    AWAITED_MEMBERS: "The addresses for which a pod with `wait-for-ring` waits, or `none`, written by the controller.",
     CONFIG_GENERATION: "A hash of the mounted configuration. The controller updates it to speed up changes.",
     SWITCHOVER: "A request on the leader's pod to hand over, to the named pod or to `any`. The controller removes it.",
     SWITCHOVER_REFUSED: "The reason why the controller refused the last request for a switchover.",

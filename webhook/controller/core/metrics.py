@@ -9,7 +9,7 @@ from webhook.common.runtime.metrics import MetricsRegistry
 Kind = Literal["peers", "config", "leader", "follower", "switchover", "service", "secret"]
 Result = Literal["ok", "conflict", "gone", "error"]
 KINDS: dict[Kind, str] = {
-    "peers": "The annotation habitat.sh/peers of a pod.",
+    "peers": "The annotation habitat.sh/peers or habitat.sh/awaited-members of a pod.",
     "config": "The annotation habitat.sh/config-generation of a pod, or the checksum in a pod template.",
     "leader": "The label habitat.sh/leader of a pod.",
     "follower": "The label habitat.sh/follower of a pod.",

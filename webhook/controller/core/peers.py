@@ -9,6 +9,7 @@ from webhook.controller.core.context import RingContext
 from webhook.controller.core.metrics import Result
 from webhook.controller.core.reconciliation import Reconciliation
 from webhook.controller.core.writes import DONE, AnnotationChange, PodWriter
+from webhook.rings.core.awaited import plan_awaited
 from webhook.rings.core.peers import has_live_peer, plan_peers
 from webhook.rings.core.pods import RingPod, stranded_pods
 
@@ -53,6 +54,14 @@ class PeerReconciler:
         if written := sum(result == "ok" for result in batch.results.values()):
             self.context.log("info", "peers written", ring=str(live[0].ring), lists=written, members=len(live))
         batch.add_to(run)
+
+    def write_awaited(self, run: Reconciliation) -> None:
+        """Tell the pods that wait for their ring which members are running. Starting pods come first."""
+        pods = [pod for pod in run.active if pod.uid not in run.isolated]
+        if texts := plan_awaited(pods, time.time()):
+            changes = [AnnotationChange(pod, awaited=texts[pod.uid]) for pod in pods if pod.uid in texts]
+            changes.sort(key=lambda change: not change.awaited)
+            self.writer.write(changes).add_to(run)
 
     def _on_written(self, pod: RingPod, result: Result) -> None:
         if result not in DONE:

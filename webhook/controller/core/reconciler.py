@@ -52,8 +52,8 @@ class Reconciler:
         if run.ring.is_placeholder:
             return [peers.report_unshared_rings, *added.without_ring]
         if run.active:
-            steps = [peers.reconcile, *added.after_peers, services.await_restore, keys.reconcile, tokens.reconcile]
-            steps.append(peers.report_stranded_pods)
+            steps = [peers.reconcile, peers.write_awaited, *added.after_peers, services.await_restore]
+            steps += [keys.reconcile, tokens.reconcile, peers.report_stranded_pods]
         else:
             steps = [keys.release, tokens.reconcile, services.delete_if_unused]
         return [*added.first, *added.before_peers, *steps, *added.last]

@@ -11,7 +11,7 @@ from functools import partial
 from typing import Any, Protocol
 
 from webhook.common.kube.client import ApiError
-from webhook.common.names.keys import CONFIG_GENERATION, PEERS
+from webhook.common.names.keys import AWAITED_MEMBERS, CONFIG_GENERATION, PEERS
 from webhook.controller.core.context import RingContext, patch_result
 from webhook.controller.core.metrics import Kind, Result
 from webhook.controller.core.reconciliation import Reconciliation
@@ -19,6 +19,7 @@ from webhook.rings.core.pod_parser import ring_pod
 from webhook.rings.core.pods import PEERS_MANAGER, UNKNOWN, RingPod, full_name
 
 CONFIG_MANAGER = "habitat-webhook-config"
+AWAITED_MANAGER = "habitat-webhook-awaited"
 
 WORKERS = 6
 """This many rings are reconciled at the same time."""
@@ -55,13 +56,16 @@ class AnnotationChange:
     pod: RingPod
     peers: tuple[str, ...] | None = None
     generation: str | None = None
+    awaited: str | None = None
 
     @property
     def kind(self) -> Kind:
-        return "config" if self.peers is None else "peers"
+        return "config" if self.peers is None and self.awaited is None else "peers"
 
     @property
     def manager(self) -> str:
+        if self.awaited is not None:  # The time of another manager's last write says when its annotation has changed.
+            return AWAITED_MANAGER
         return CONFIG_MANAGER if self.peers is None else PEERS_MANAGER
 
     def operations(self) -> list[dict[str, Any]]:
@@ -74,6 +78,7 @@ class AnnotationChange:
         cached_peers = None if pod.peers is None else "\n".join(pod.peers)
         updates = [(PEERS, None if self.peers is None else "\n".join(self.peers), cached_peers)]
         updates.append((CONFIG_GENERATION, self.generation, pod.config.generation))
+        updates.append((AWAITED_MEMBERS, self.awaited, pod.awaited_members))
         operations: list[dict[str, Any]] = [{"op": "test", "path": "/metadata/uid", "value": pod.uid}]
         for name, value, old in updates:
             if value is not None:

@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 from webhook.admission.warnings import ReviewedWorkload
 from webhook.common.findings.doctor_codes import DoctorCode, ExplainCode
 from webhook.common.findings.ring_codes import RingCode
-from webhook.common.names.keys import CONFIG_GENERATION, PEERS, SWITCHOVER, SWITCHOVER_REFUSED
+from webhook.common.names.keys import AWAITED_MEMBERS, CONFIG_GENERATION, PEERS, SWITCHOVER, SWITCHOVER_REFUSED
 from webhook.common.objects.owners import Workload
 from webhook.common.objects.raw import annotations_of, mapping
 from webhook.diagnosis.before_apply import warnings_at_apply
@@ -318,7 +318,7 @@ def _without_controller_writes(pod: Pod) -> Pod:
     labels, annotations = dict(mapping(metadata, "labels")), dict(annotations_of(pod))
     if annotations.get(PEERS):
         annotations[PEERS] = ""
-    for name in (CONFIG_GENERATION, SWITCHOVER, SWITCHOVER_REFUSED):
+    for name in (AWAITED_MEMBERS, CONFIG_GENERATION, SWITCHOVER, SWITCHOVER_REFUSED):
         annotations.pop(name, None)
     for name in ROLE_LABELS:
         labels.pop(name, None)

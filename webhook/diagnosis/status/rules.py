@@ -20,6 +20,7 @@ from webhook.common.findings.model import Finding
 from webhook.common.findings.pod_causes import Cause
 from webhook.common.findings.ring_codes import BY_CONTROLLER, RingCode
 from webhook.common.text import join_clauses, join_names
+from webhook.diagnosis.status.applied import check_applied
 from webhook.diagnosis.status.binds import check_binds, check_bound_groups
 from webhook.diagnosis.status.configuration import configuration_findings, waves_in_progress
 from webhook.diagnosis.status.facts import ClusterFacts, RingFacts, has_managed_peers, has_service_label
@@ -304,6 +305,7 @@ _RULES: tuple[Callable[[RingFacts], Iterator[Finding]], ...] = (
     check_bound_groups,
     _check_gateways,
     _check_configuration,
+    check_applied,
     _check_coverage,
 )
 """The rules, in the order in which their findings are shown."""

@@ -20,7 +20,7 @@ from webhook.rings.binds.views import View, Views
 from webhook.rings.core.pods import RingPod
 from webhook.rings.gossip.reported_age import Age
 from webhook.rings.messages import SETTLE_SECONDS, Message, MessageKind
-from webhook.rings.observation.client import ProbeError
+from webhook.rings.observation.client import ProbeError, RingKey, ring_key
 from webhook.rings.observation.registry import SupervisorRegistry
 from webhook.rings.observation.supervisors import LiveSupervisor, Observation, members_of
 
@@ -131,15 +131,12 @@ class Deliverer:
         self, pods: Sequence[RingPod], supervisors: Iterable[LiveSupervisor], now: float, *, ring_is_old: bool
     ) -> list[Message]:
         client = self._registry.client
-        by_key: dict[tuple[bool, bytes | None], list[LiveSupervisor]] = defaultdict(list)
+        by_key: dict[RingKey, list[LiveSupervisor]] = defaultdict(list)
         for supervisor in supervisors:
-            by_key[self._key_of(supervisor.pod)].append(supervisor)
+            by_key[ring_key(self._registry.client, supervisor.pod)].append(supervisor)
         planned = (self._plan(pods, members, now, ring_is_old=ring_is_old) for members in by_key.values())
         repairs = [repair for some in planned for repair in some if client.can_send(repair.recipient.pod)]
         return sorted(repairs, key=lambda repair: repair.kind is MessageKind.COPY)
-
-    def _key_of(self, pod: RingPod) -> tuple[bool, bytes | None]:
-        return pod.key.present, self._registry.client.key_of(pod)
 
     def _plan(
         self, pods: Sequence[RingPod], supervisors: Sequence[LiveSupervisor], now: float, *, ring_is_old: bool
@@ -151,8 +148,8 @@ class Deliverer:
 
         @cache
         def backend(namespace: str, name: str, port: str) -> Backend:
-            key = self._key_of(supervisors[0].pod)
-            with_key = (pod for pod in pods if self._key_of(pod) == key)
+            key = ring_key(self._registry.client, supervisors[0].pod)
+            with_key = (pod for pod in pods if ring_key(self._registry.client, pod) == key)
             return find_backend(self._find_service(namespace, name), port, with_key, supervisors, self.views)
 
         @cache

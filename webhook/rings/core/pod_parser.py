@@ -13,16 +13,17 @@ from datetime import datetime
 from typing import Any
 
 from webhook.admission.protection import read_protection
-from webhook.common.names.keys import CONFIG_GENERATION, PEERS, PREFIX, SWITCHOVER, SWITCHOVER_REFUSED
+from webhook.common.names.keys import AWAITED_MEMBERS, CONFIG_GENERATION, PEERS, PREFIX, SWITCHOVER, SWITCHOVER_REFUSED
 from webhook.common.names.rings import Ring
 from webhook.common.objects.owners import template_label
-from webhook.common.objects.raw import containers_of, controller_of, mapping, sequence
+from webhook.common.objects.raw import containers_of, controller_of, mapping, objects, sequence
 from webhook.inject import copy_script, record
 from webhook.inject.annotations.binds import BINDS_VARIABLE, MAX_SERVICE_BINDS, ServiceBind, service_binds
 from webhook.inject.annotations.container import OWN_KEY_FLAGS, OWN_KEY_VARIABLES
 from webhook.inject.annotations.kinds import BIND
 from webhook.inject.env import RING_KEY, RING_SERVICE_VARIABLE
 from webhook.inject.files import CONFIG_COPY_VOLUME, CONFIG_VOLUME, COPIER, FILES_VOLUME
+from webhook.inject.launch_script import SCRIPT_VOLUME
 from webhook.inject.membership import (
     APPOINTMENT_LABEL,
     DISCOVERY_LABEL,
@@ -34,6 +35,7 @@ from webhook.inject.membership import (
     UNHEALTHY_AFTER_LABEL,
 )
 from webhook.inject.probes import GATEWAY_TOKEN_VARIABLE
+from webhook.inject.ring_wait import MEMBERS_FILE
 from webhook.inject.startup import checked_ports
 from webhook.rings.core.data_volume import data_volume
 from webhook.rings.core.pods import (
@@ -95,6 +97,7 @@ def ring_pod(pod: Mapping[str, Any]) -> RingPod:
     )
     token_secret = mapping(mapping(token, "valueFrom"), "secretKeyRef").get("name")
     binds = _service_binds(target, namespace)
+    script_files = objects(mapping(mapping(volumes, SCRIPT_VOLUME), "downwardAPI"), "items")
     owner = pod_owner(metadata)
     hash_label, template_hash = template_label(labels, owner.name)
     return RingPod(
@@ -121,12 +124,15 @@ def ring_pod(pod: Mapping[str, Any]) -> RingPod:
         has_started=started,
         lacks_reference=mapping(mapping(container_status, "state"), "waiting").get("reason") == _CONFIG_ERROR,
         ready=ready,
+        has_readiness_probe=bool(target.get("readinessProbe")),
         # The node controller changes only Ready (MarkPodsNotReady in Kubernetes' pkg/controller/util/node).
         node_lost=condition.get("status") == "False" and containers_ready == "True" and not spec.get("readinessGates"),
         node=sys.intern(_bounded_name(spec.get("nodeName"))),
         # Blank lines are kept, because a write tests for the exact old value and must repair them.
         peers=None if peers is None else tuple(peers.split("\n")) if peers else (),
         peers_written_at=_parse_time(next(_managed_fields(metadata, PEERS_MANAGER), {}).get("time")) or 0.0,
+        waits_for_ring=any(item.get("path") == MEMBERS_FILE for item in script_files),
+        awaited_members=_bounded_annotation(annotations.get(AWAITED_MEMBERS)),
         config=_mounted_config(volumes, annotations, status),
         key=KeyUse(
             secret=_bounded_name(key.get("name")),

@@ -135,6 +135,7 @@ class RingPod:
     running_since: float | None
     """When the Supervisor's container started, by the node's clock. It is None while the container does not run."""
     ready: bool
+    has_readiness_probe: bool = True
     ready_since: float | None = None
     unready_since: float | None = None
     accepted_at: float | None = None
@@ -161,6 +162,10 @@ class RingPod:
     peers: tuple[str, ...] | None
     """The lines of the annotation, None if it is absent, or UNKNOWN alone if the controller did not write it."""
     peers_written_at: float
+    waits_for_ring: bool = False
+    """Whether each of its containers waits for `awaited_members` before it starts the service."""
+    awaited_members: str | None = None
+    """The text of that annotation, or None if it is absent."""
     key: KeyUse = KeyUse()
     gateway: Gateway = Gateway()
     config: MountedConfig = MountedConfig()

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import replace
-from typing import Any, TypeVar
+from typing import Any, TypedDict, TypeVar
 
 import msgspec
 import orjson
@@ -25,6 +25,7 @@ from webhook.rings.gossip.reported import (
     parse_reported_state,
 )
 from webhook.rings.gossip.reported_age import count_age
+from webhook.rings.gossip.reported_applied import NOTHING_APPLIED, ReportedApplied, parse_applied
 from webhook.rings.gossip.reported_services import MAX_EXPORTS_BYTES
 
 T = TypeVar("T")
@@ -51,6 +52,8 @@ class _Parts(msgspec.Struct):
     membership: msgspec.Raw
     service: msgspec.Raw
     election: msgspec.Raw
+    service_config: msgspec.Raw = _EMPTY
+    service_file: msgspec.Raw = _EMPTY
 
 
 class _Member(msgspec.Struct, gc=False):
@@ -81,6 +84,18 @@ class _Election(msgspec.Struct, gc=False):
 
 class _Elections(msgspec.Struct):
     list: dict[str, dict[str, _Election]]
+
+
+class _AppliedEntry(TypedDict, total=False):
+    from_id: str
+    incarnation: int
+    encrypted: bool
+    config: msgspec.Raw
+    body: msgspec.Raw
+
+
+class _Applied(msgspec.Struct):
+    list: dict[str, dict[str, _AppliedEntry]] = msgspec.field(default_factory=dict)
 
 
 class _CensusGroup(msgspec.Struct, gc=False):
@@ -129,7 +144,16 @@ def parse_large_state(body: memoryview, focus: Focus) -> ReportedState:
     }
     state = parse_reported_state(response, focus)
     alive = {member_id for member_id, entry in state.members.items() if entry.is_alive}
-    return replace(state, age=count_age(len(listed), alive, all_services))
+    return replace(state, age=count_age(len(listed), alive, all_services), applied=_decode_applied(parts, focus))
+
+
+def _decode_applied(parts: _Parts, focus: Focus) -> ReportedApplied:
+    """Decode the configurations and files. If there are too many, the rest of the report is still of use."""
+    stores = parts.service_config, parts.service_file
+    if _count_objects(*stores) > MAX_ENTRIES:
+        return NOTHING_APPLIED
+    configs, files = (msgspec.json.decode(store, type=_Applied).list for store in stores)
+    return parse_applied(configs, files, focus.ring_groups, focus.applied, msgspec.json.decode)
 
 
 def decode_census_leader(body: bytearray, group: str) -> str:
@@ -144,9 +168,13 @@ def decode_census_identity(body: bytearray) -> SupervisorIdentity | None:
     return parse_identity_from_census(msgspec.to_builtins(msgspec.json.decode(body, type=_CensusOwner)))
 
 
-def _check_size(*parts: msgspec.Raw) -> None:
+def _count_objects(*parts: msgspec.Raw) -> int:
     chunks = (memoryview(part)[i : i + _CHUNK_BYTES] for part in parts for i in range(0, len(part), _CHUNK_BYTES))
-    if sum(map(len, parts)) > _MAX_BYTES or sum(bytes(chunk).count(b"{") for chunk in chunks) > _MAX_OBJECTS:
+    return sum(bytes(chunk).count(b"{") for chunk in chunks)
+
+
+def _check_size(*parts: msgspec.Raw) -> None:
+    if sum(map(len, parts)) > _MAX_BYTES or _count_objects(*parts) > _MAX_OBJECTS:
         raise TooLargeError
 
 

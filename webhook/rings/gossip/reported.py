@@ -14,8 +14,9 @@ from typing import Any
 from webhook.common.objects.raw import mapping
 from webhook.rings.core.service import GOSSIP_PORT
 from webhook.rings.gossip.reported_age import Age, count_age
+from webhook.rings.gossip.reported_applied import NOTHING_APPLIED, ReportedApplied, parse_applied
 from webhook.rings.gossip.reported_services import LoadedService, ReportedGroup, parse_groups, parse_loaded_service
-from webhook.rings.gossip.rumors import NO_CANDIDATE, Health
+from webhook.rings.gossip.rumors import NO_CANDIDATE, AppliedName, Health
 
 _MAX_ID_LENGTH = 64
 _MAX_NAME_LENGTH = 255
@@ -137,6 +138,8 @@ class Focus:
     """The addresses that pods of its ring have, or have recently had."""
     ring_groups: Container[str] = ()
     """The service groups of the pods of its ring, as in `RingPod.service_group`."""
+    applied: Container[AppliedName] = ()
+    """The configurations and files whose content is needed."""
 
 
 NO_FOCUS = Focus()
@@ -158,6 +161,7 @@ class ReportedState:
     """The Service rumors of the groups in the `Focus`."""
     age: Age = field(default_factory=Age)
     """A large response has more former members than `members` does."""
+    applied: ReportedApplied = NOTHING_APPLIED
 
     def is_alive(self, member_id: str) -> bool:
         known = self.members.get(member_id)
@@ -197,7 +201,9 @@ def parse_reported_state(response: Any, focus: Focus = NO_FOCUS) -> ReportedStat
     rumors = parse_groups(services, focus.groups, focus.member_id, members)
     alive = {member_id for member_id, entry in members.items() if entry.is_alive}
     age = count_age(len(members), alive, {group: mapping(services, group) for group in services})
-    return ReportedState(members, elections, groups, services=rumors, age=age)
+    configs, files = (mapping(mapping(response, store), "list") for store in ("service_config", "service_file"))
+    applied = parse_applied(configs, files, focus.ring_groups, focus.applied)
+    return ReportedState(members, elections, groups, services=rumors, age=age, applied=applied)
 
 
 def parse_census_leader(census: Any, group: str) -> str:

@@ -1,4 +1,4 @@
-"""Encode the gossip messages that inform a Supervisor about members, their services, and elections.
+"""Encode the gossip messages that inform a Supervisor about members, services, elections, and configuration.
 
 A frame is a protobuf `Wire {encrypted, nonce, payload}`, and its payload is a `Rumor`. The few fields of these
 messages do not justify a protobuf library. They are in Habitat's components/butterfly/protocols/newscast.proto.
@@ -24,7 +24,7 @@ not among its `members` (testbed/supervisor.md#binds)."""
 
 MAX_SUITABILITY = 2**64 - 1
 
-_MEMBER, _SERVICE, _ELECTION, _DEPARTURE = 1, 2, 3, 9
+_MEMBER, _SERVICE, _ELECTION, _CONFIG, _FILE, _DEPARTURE = 1, 2, 3, 4, 5, 9
 _RUNNING, _FINISHED = 1, 3
 _VARINT, _BYTES = 0, 2
 
@@ -151,7 +151,36 @@ class StandInDeparture:
         return _rumor(_DEPARTURE, STAND_IN, 9, _text(1, STAND_IN))
 
 
-Rumor = MemberRumor | ElectionRumor | ServiceRumor | StandInDeparture
+class AppliedName(NamedTuple):
+    """The subject of `hab file upload`, or without a file, that of `hab config apply`."""
+
+    group: str
+    file: str | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class AppliedRumor:
+    """The configuration or one file of a group. A Supervisor keeps the highest incarnation for each name."""
+
+    name: AppliedName
+    incarnation: int
+    sender: str
+    encrypted: bool
+    content: bytes = field(repr=False)
+
+    def payload(self) -> bytes:
+        """Return the protobuf message."""
+        head = _text(1, self.name.group) + _number(2, self.incarnation) + _number(3, self.encrypted)
+        if self.name.file is None:
+            return _rumor(_CONFIG, self.sender, 6, head + _bytes(4, self.content))
+        return _rumor(_FILE, self.sender, 7, head + _text(4, self.name.file) + _bytes(5, self.content))
+
+    @property
+    def subject(self) -> str:
+        return f"{self.name.group} {self.name.file} {self.incarnation}"
+
+
+Rumor = MemberRumor | ElectionRumor | ServiceRumor | StandInDeparture | AppliedRumor
 
 
 def frame(rumor: Rumor, key: bytes | None = None) -> bytes:

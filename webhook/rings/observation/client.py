@@ -59,3 +59,11 @@ class SupervisorClient(Protocol):
 
     def send(self, pod: RingPod, *rumors: Rumor) -> ProbeError | None:
         """Send rumors in this order, and return the error if they were not delivered."""
+
+
+RingKey = tuple[bool, bytes | None]
+
+
+def ring_key(client: SupervisorClient, pod: RingPod) -> RingKey:
+    """Return whether a pod has a key, and the key if it is known. Rumors pass only between pods with equal results."""
+    return pod.key.present, client.key_of(pod)

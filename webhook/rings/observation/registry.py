@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 
 from webhook.rings.core.pods import RingPod
 from webhook.rings.gossip.reported import HEALTH_HOOK, Focus, Position, ReportedState, SupervisorIdentity
+from webhook.rings.gossip.rumors import AppliedName
 from webhook.rings.observation.census import Census
 from webhook.rings.observation.client import MapPods, ProbeError, SupervisorClient
 from webhook.rings.observation.container_state import ROUTINE_CHECK_SECONDS, STARTUP_SECONDS, ContainerState
@@ -187,7 +188,9 @@ class SupervisorRegistry:
             for pod, response in zip(groups, responses, strict=True)
         }
 
-    def fetch_states(self, pods: Collection[RingPod]) -> dict[str, ReportedState | ProbeError]:
+    def fetch_states(
+        self, pods: Collection[RingPod], applied: Collection[AppliedName] = ()
+    ) -> dict[str, ReportedState | ProbeError]:
         """Return what the Supervisors report. Any program can invent members, so the longest reports are truncated."""
         responses: dict[str, ReportedState | ProbeError] = {}
         complete: dict[str, ReportedState] = {}
@@ -198,7 +201,7 @@ class SupervisorRegistry:
         def fetch(pod: RingPod) -> None:
             container = self._containers[pod.uid]
             service = container.identity.service if container.identity else None
-            focus = Focus(container.member_id, service.groups if service else (), addresses, ring_groups)
+            focus = Focus(container.member_id, service.groups if service else (), addresses, ring_groups, applied)
             response = self.client.fetch_state(pod, focus)
             with lock:
                 responses[pod.uid] = response

@@ -12,6 +12,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, S
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, field, replace
 from enum import StrEnum
+from itertools import chain
 from typing import Any
 
 import orjson
@@ -22,6 +23,7 @@ from webhook.rings.core.pods import RingPod, short_name
 from webhook.rings.core.service import STATE_LENGTH
 from webhook.rings.gossip.reported import ReportedState
 from webhook.rings.gossip.rumors import Health
+from webhook.rings.newcomers.applied import AppliedSummary
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.observation.links import BrokenLinks
 from webhook.rings.observation.supervisors import LiveSupervisor, by_group, members_of
@@ -46,6 +48,7 @@ _JSON_KEYS = {
 }
 """The stored format has these keys for the fields of `RingHealth`."""
 _MAX_NAMES = 3
+_MAX_APPLIED_GROUPS = 20
 _OBJECT_NAME = re.compile(r"[a-z0-9][a-z0-9.-]{0,252}")
 _USER_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9.:@_-]{0,399}")
 _SAFE_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._:/@ -]{0,399}")
@@ -127,6 +130,8 @@ class RingHealth:
     age_causes: tuple[AgeCause, ...] = ()
     without_peers: int = 0
     """The number of Supervisors with discovery services that answer. They are not among the `members`."""
+    applied: tuple[AppliedSummary, ...] = ()
+    """The groups with results of `hab config apply` or `hab file upload`."""
 
     @property
     def whole(self) -> bool:
@@ -169,6 +174,7 @@ def assess_health(
         former_members=result.age.members,
         former_groups=result.age.groups,
         age_causes=_age_causes(result),
+        applied=tuple(result.applied),
         without_peers=sum(not supervisor.pod.gossips for supervisor in result.supervisors),
     )
     members, member_pods = members_of(result.supervisors), [pod for pod in pods if pod.gossips]
@@ -304,7 +310,12 @@ def _sample(names: Iterable[str]) -> NameSample:
 
 def to_text(health: RingHealth) -> str:
     """Return JSON of at most STATE_LENGTH characters, with fewer names where they are long."""
-    texts = (_to_json(health, max_names) for max_names in range(_MAX_NAMES, -1, -1))
+    # A note must not displace the names of pods that have a problem.
+    shorter = (replace(health, applied=health.applied[:count]) for count in range(_MAX_APPLIED_GROUPS, -1, -1))
+    texts = chain(
+        (_to_json(candidate, _MAX_NAMES) for candidate in (shorter if health.applied else [health])),
+        (_to_json(replace(health, applied=()), max_names) for max_names in range(_MAX_NAMES - 1, -1, -1)),
+    )
     return next(text for text in texts if len(text) <= STATE_LENGTH)
 
 
@@ -321,6 +332,7 @@ def _to_json(health: RingHealth, max_names: int) -> str:
         "formerGroups": health.former_groups,
         "formerBy": [[cause.group, cause.count, cause.in_group_bind] for cause in health.age_causes[:max_names]],
         "withoutPeers": health.without_peers,
+        "applied": [list(summary) for summary in health.applied],
         "leaders": dict(open_first[: 2 * max_names]),
         **{
             key: names_to_json(names, max_names) for name, key in _JSON_KEYS.items() if (names := getattr(health, name))
@@ -354,6 +366,13 @@ def _read_age_cause(stored: object) -> AgeCause | None:
     return None
 
 
+def _read_applied(stored: object) -> AppliedSummary | None:
+    match stored:
+        case [str(group), bool(has_values), files] if read_name(group) and (has_values or read_count(files)):
+            return AppliedSummary(group, has_values, read_count(files))
+    return None
+
+
 def from_text(text: str) -> RingHealth | None:
     """Parse the JSON, or return None if the controller cannot have written it. Anyone may change a Service."""
     try:
@@ -373,6 +392,7 @@ def from_text(text: str) -> RingHealth | None:
         former_groups=read_count(fields.get("formerGroups")),
         age_causes=tuple(filter(None, map(_read_age_cause, sequence(fields, "formerBy")[:_MAX_NAMES]))),
         without_peers=read_count(fields.get("withoutPeers")),
+        applied=tuple(filter(None, map(_read_applied, sequence(fields, "applied")))),
         leaders=leaders,
         unreachable=unreachable,
         keys=keys,

@@ -10,6 +10,7 @@ from webhook.rings.core.pods import RingPod
 from webhook.rings.gossip.reported_age import Age
 from webhook.rings.leaders.state import Leadership
 from webhook.rings.messages import Message
+from webhook.rings.newcomers.applied import AppliedSummary
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.observation.supervisors import LiveSupervisor
 
@@ -32,3 +33,4 @@ class RoundResult:
     bind_problems: Mapping[str, Sequence[BindProblem]] = field(default_factory=dict)
     """The problems by pod uid."""
     age: Age = field(default_factory=Age)
+    applied: Sequence[AppliedSummary] = ()

@@ -6,6 +6,7 @@ All state here is a cache. A new controller learns it again within a few rounds,
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
+from dataclasses import replace
 
 from webhook.rings.binds.bound_services import FindService
 from webhook.rings.binds.deliverer import Deliverer
@@ -22,6 +23,7 @@ from webhook.rings.observation.containers import ContainerHistory
 from webhook.rings.observation.ports import PortChecker
 from webhook.rings.observation.registry import SupervisorRegistry
 from webhook.rings.observation.supervisors import Observation, by_group
+from webhook.rings.rounds.deliveries import Delivered, Deliveries
 from webhook.rings.rounds.observer import Observer
 from webhook.rings.rounds.result import RoundResult
 from webhook.rings.rounds.schedule import ProbeSchedule
@@ -54,7 +56,9 @@ class RoundRunner:
         self._observer = Observer(self._registry, containers, self._schedule)
         self._sender = MessageSender(self._registry, containers, self._history, allowed)
         self._deliverer = Deliverer(self._registry, find_service)
-        self._delivery_sender = MessageSender(self._registry, containers, MessageHistory(), allowed)
+        self._deliveries = Deliveries(
+            self._registry, self._deliverer, lambda: replace(self._sender, history=MessageHistory())
+        )
         self._repeater = BindRepeater(self._registry, self._deliverer)
         self._repeat_sender = MessageSender(self._registry, containers, MessageHistory(), lambda: True)
 
@@ -81,18 +85,21 @@ class RoundRunner:
         # Elections come first, so that they are held before new members meet each other.
         planned = [message for group in leadership.values() for message in group.messages]
         planned += [] if standby else self._plan_repairs(members, leadership, now)
+        delivered = Delivered() if standby else self._deliveries.before_elections(members, planned, now)
         sent, errors = self._sender.send(planned, now)
         self._leaders.record_sent(sent, now)
         if standby:
-            sender, deliveries = self._repeat_sender, self._repeater.plan(observed, now) if repeats_binds else []
+            repeated = self._repeater.plan(observed, now) if repeats_binds else []
+            self._deliverer.record_sent(delivered.send(self._repeat_sender, repeated, now), now)
         else:
-            sender, deliveries = self._delivery_sender, self._plan_deliveries(observed, leadership, now)
-        delivered, delivery_errors = sender.send(deliveries, now)
-        self._deliverer.record_sent(delivered, now)
-        self._schedule.update(observed, planned + deliveries, sent, leadership)
+            # These are planned only now, because a failover must not wait for further probes.
+            is_allowed = _involves_no_doubted_member(leadership)
+            is_hurried = any(group.is_changing for group in leadership.values())
+            self._deliveries.after_elections(observed, delivered, is_allowed, now, hurried=is_hurried)
+        self._schedule.update(observed, planned + delivered.planned, sent, leadership)
         due = self._schedule.next_due(), self._registry.next_due(now, hurried=self._schedule.is_hurried)
         delays = [delay for delay in (*due, self._deliverer.next_due(now)) if delay is not None]
-        unreachable = self._registry.unreachable | delivery_errors | errors
+        unreachable = self._registry.unreachable | delivered.errors | errors
         is_idle = standby and not repeats_binds and all(group.settled for group in leadership.values())
         requeue_after = None if is_idle else min(delays, default=None)
         # A connection can take a second, which is too long while clients may be waiting for a new leader.
@@ -100,7 +107,7 @@ class RoundRunner:
         closed_ports = self._ports.check(observed.pods, answering, now)
         return RoundResult(
             observed.supervisors,
-            sent + delivered,
+            sent + delivered.sent,
             unreachable,
             leadership,
             requeue_after,
@@ -108,6 +115,7 @@ class RoundRunner:
             closed_ports,
             self._deliverer.problems,
             self._deliverer.age,
+            self._deliveries.applied.summaries,
         )
 
     def forget_leaders(self) -> None:
@@ -125,24 +133,17 @@ class RoundRunner:
         ring_is_old = is_old(self._deliverer.age.members, len(observed.supervisors))
         departed = self._history.recently_departed(now, ring_is_old=ring_is_old)
         repairs = plan_repairs(observed.supervisors, ended, departed, single_pod=len(observed.pods) == 1)
-        repairs = _without_doubted(repairs, leadership)
+        repairs = list(filter(_involves_no_doubted_member(leadership), repairs))
         if any(group.is_changing for group in leadership.values()):
             # Checking that a pod is gone can take a second, and clients are waiting for the leader.
             return [repair for repair in repairs if repair.kind is not MessageKind.DEPARTURE]
         return repairs
 
-    def _plan_deliveries(
-        self, observed: Observation, leadership: Mapping[str, Leadership], now: float
-    ) -> list[Message]:
-        """Plan them after the other messages were sent, because a failover must not wait for further probes."""
-        is_hurried = any(group.is_changing for group in leadership.values())
-        return _without_doubted(self._deliverer.plan(observed, now, hurried=is_hurried), leadership)
 
-
-def _without_doubted(messages: Iterable[Message], leadership: Mapping[str, Leadership]) -> list[Message]:
-    """Leave out the messages that would hide from a leader group that one of its members is cut off."""
+def _involves_no_doubted_member(leadership: Mapping[str, Leadership]) -> Callable[[Message], bool]:
+    """Return a test that fails for a message that would hide from a leader group that one of its members is cut off."""
     doubted = {member_id for group in leadership.values() for member_id in group.doubted}
-    return [m for m in messages if not (m.subject and {m.recipient.member_id, m.subject.member_id} & doubted)]
+    return lambda m: not (m.subject and {m.recipient.member_id, m.subject.member_id} & doubted)
 
 
 def _watched(observed: Observation) -> list[RingPod]:

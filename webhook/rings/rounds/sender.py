@@ -46,9 +46,9 @@ class MessageSender:
         identities = self.registry.verify(pods, now)
         just_crashed = {uid for uid, time in crashed_at.items() if self.registry.last_known(uid).crashed_at != time}
         # After a crash that has only just been reported, the next round decides again.
-        messages = [m for m in messages if not (_is_result(m) and m.subject and m.subject.pod.uid in just_crashed)]
+        messages = [m for m in messages if not (is_result(m) and m.subject and m.subject.pod.uid in just_crashed)]
         sent, errors = list[Message](), dict[str, ProbeError]()
-        for _, stage in groupby(messages, key=lambda message: (_is_result(message), message.kind is MessageKind.HOLD)):
+        for _, stage in groupby(messages, key=lambda message: (is_result(message), message.kind is MessageKind.HOLD)):
             by_recipient: dict[RingPod, list[Message]] = {}
             for message in stage:
                 if message.recipient.pod.uid not in errors and self._still_applies(message, identities, now):
@@ -61,7 +61,7 @@ class MessageSender:
                 errors |= {pod.uid: error} if error else {}
         for message in sent:
             self.history.record_sent(message, now)
-            if _is_result(message) and message.subject:
+            if is_result(message) and message.subject:
                 self.registry.record_result(message.recipient.pod.uid, message.subject.member_id)
         return sent, errors
 
@@ -106,5 +106,5 @@ class MessageSender:
         return not still_runs(rumor.member, pod, identity, [recipient.reported])
 
 
-def _is_result(message: Message) -> bool:
+def is_result(message: Message) -> bool:
     return isinstance(message.rumor, ElectionRumor) and message.rumor.finished

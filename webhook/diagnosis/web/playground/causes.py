@@ -53,7 +53,7 @@ _OPTIONS: Mapping[str, tuple[str, ...]] = {
     CONFIG_COPY_VOLUME: ("config-update",),
     COPIER: ("files-secret", "config-update"),
     FILES_VOLUME: ("files-secret",),
-    **dict.fromkeys((LAUNCHER_VARIABLE, LAUNCH_SCRIPT, SCRIPT_VOLUME), ("config-from-env",)),
+    **dict.fromkeys((LAUNCHER_VARIABLE, LAUNCH_SCRIPT, SCRIPT_VOLUME), ("config-from-env", "wait-for-ring")),
     "habitat-data": ("data-claim",),
     JOINS_LABEL: ("ring",),
     DISCOVERY_LABEL: ("discovery",),

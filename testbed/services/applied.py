@@ -1,0 +1,182 @@
+"""Replace pods after `hab config apply` and `hab file upload`, while a client checks each response."""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import statistics
+import time
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from testbed.services import consumers, containers
+from testbed.services.clients import FAILURES, ResponseError, Traffic, client, http_get
+from testbed.services.former_members import make_old
+from testbed.services.packages import BINDING_GREETER, GREETER, HTTP_PORT, WEB
+from testbed.services.product import Product
+from testbed.services.results import Result
+from testbed.services.scenario import Batch, Run, Scenario
+from testbed.services.workload import Pod, Workload, until
+from webhook.inject.saved_state import SAVE_SECONDS
+
+ROLLOUTS, PER_SECOND, FORMER_MEMBERS = 5, 20, 1000
+DELAY_SECONDS = 4
+"""A pod that waits may be Ready this much later than one that does not."""
+
+_TEXT = "from the ring"
+
+
+class Case(NamedTuple):
+    """A workload. A `complex` one is hardened, and has a closed gateway, a group other than `default`, and a bind."""
+
+    waits: bool = True
+    is_old: bool = False
+    is_complex: bool = False
+    replicas: int = 3
+    has_file: bool = True
+    topology: str = "standalone"
+
+
+def _start(run: Run, case: Case, name: str = "greeter") -> Workload:
+    options = [f"--name={name}", f"--replicas={case.replicas}", f"--topology={case.topology}"]
+    if case.is_complex:
+        run.new(WEB["healthy"], "--replicas=1").apply()
+        workload = run.new(BINDING_GREETER, *options, "--restricted", "--group=blue")
+        workload.annotations.update({"habitat.sh/bind": "backend:service/web", "habitat.sh/gateway-auth": "managed"})
+    else:
+        workload = run.new(GREETER, *options)
+    workload.annotations["habitat.sh/config"] = 'greeting = "from the manifest"'
+    if case.waits:
+        workload.annotations["habitat.sh/wait-for-ring"] = "true"
+    workload.container["resources"] = {"requests": {"cpu": "200m"}}
+    workload.spec["minReadySeconds"] = 0
+    return workload.start()
+
+
+def _apply(workload: Workload, case: Case) -> None:
+    """With a file, the right response needs both: the value makes the service read that file."""
+    group = "greeter." + workload.annotations.get("habitat.sh/group", "default")
+    script = f"""echo 'greeting = "{"" if case.has_file else _TEXT}"' | hab config apply {group} 1"""
+    if case.has_file:
+        script = f"printf '{_TEXT}' >/tmp/page && hab file upload {group} 1 /tmp/page && sleep 5 && {script}"
+    workload.kubectl("exec", workload.pods()[0].name, "--", "sh", "-c", script)
+    until("the applied value", lambda: all(_has_value(pod) and pod.ready for pod in workload.pods()), 90)
+    if case.is_old:
+        workload.on_rolled_out = lambda pods: make_old(pods, FORMER_MEMBERS)
+    time.sleep(5)  # The restart for the value may yet make a pod unready.
+    workload.wait_for_rollout()
+
+
+def _request(address: str) -> None:
+    if (text := http_get(address, HTTP_PORT).decode()) != _TEXT:
+        raise ResponseError(f"the response is {text!r}")
+
+
+def _has_value(pod: Pod) -> bool:
+    try:
+        _request(pod.address)
+    except FAILURES:
+        return False
+    return True
+
+
+def _requests(workload: Workload) -> contextlib.AbstractContextManager[Traffic]:
+    address = workload.address()
+    until("a response from the Service", lambda: consumers.serves(address), 30)
+    return client(lambda _: _request(address), PER_SECOND)
+
+
+def _require_one_start(result: Result, workload: Workload, pod: Pod) -> None:
+    until(f"the value in {pod.name}", lambda: _has_value(pod), 60)
+    log = workload.kubectl("logs", pod.name)
+    result.require(log.count("Starting service as") == 1, f"the service of {pod.name} has started twice")
+    result.require("starts without its ring" not in log, f"{pod.name} has given up waiting")
+
+
+def _rollouts(run: Run, case: Case) -> None:
+    workload = _start(run, case)
+    _apply(workload, case)
+    for _ in range(run.options.repeats(ROLLOUTS)):
+        result = Result(f"{run.scenario.name}/rollout", judged=case.waits)
+        with _requests(workload) as result.traffic:
+            workload.restart()
+        pods = workload.pods()
+        result.seconds = statistics.median(pod.seconds_to_ready for pod in pods)
+        if case.waits:
+            result.require_no_failed_request()
+            for pod in pods:
+                _require_one_start(result, workload, pod)
+        run.record(result)
+    if case.waits:
+        _kill(run, workload)
+
+
+def _kill(run: Run, workload: Workload) -> None:
+    time.sleep(SAVE_SECONDS)
+    old, result = workload.pods()[0], Result(f"{run.scenario.name}/kill")
+    containers.kill(old)
+    [new] = until("its next container", lambda: [p for p in workload.pods() if p.restarts > old.restarts and p.ready])
+    result.seconds = new.seconds_to_ready
+    _require_one_start(result, workload, new)
+    run.record(result)
+
+
+def _time_to_ready(run: Run, case: Case) -> None:
+    """Replace two pods of one group at once. Nothing is applied, because a second start would delay the control."""
+    workloads = [_start(run, case._replace(waits=waits), f"waits-{waits}".lower()) for waits in (True, False)]
+    delays = []
+    for _ in range(run.options.repeats(ROLLOUTS)):
+        if case.is_old:
+            make_old([pod for workload in workloads for pod in workload.pods()], FORMER_MEMBERS)
+        workloads[0].kubectl("rollout", "restart", "deployment")
+        for workload in workloads:
+            workload.wait_for_rollout()
+        waiting, control = (workload.pods()[0].seconds_to_ready for workload in workloads)
+        delays.append(waiting - control)
+    result = Result(run.scenario.name, statistics.median(delays), note=f"{min(delays):.0f} to {max(delays):.0f} s")
+    result.require(max(delays) <= DELAY_SECONDS, f"a pod that waits is Ready over {DELAY_SECONDS} s later: {delays}")
+    run.record(result)
+
+
+def _followers(run: Run, case: Case) -> None:
+    workload = _start(run, case)
+    _apply(workload, case)
+    for _ in range(run.options.repeats(ROLLOUTS)):
+        before, result = {pod.name for pod in workload.pods()}, Result(run.scenario.name)
+        workload.kubectl("delete", "pod", min(before - {workload.leader().name}))
+        workload.wait_for_rollout()
+        [new] = (pod for pod in workload.pods() if pod.name not in before)
+        _require_one_start(result, workload, new)
+        status = run.status().stdout
+        result.require("hab config apply" in status and _TEXT not in status, "status lacks the note, or has the value")
+        run.record(result)
+
+
+@contextlib.contextmanager
+def _without_gossip(product: Product) -> Iterator[None]:
+    product.set_values("rings.gossip=none")
+    try:
+        yield
+    finally:
+        product.set_values("rings.gossip=managed")
+
+
+_CASES = {
+    "young": (_rollouts, Case()),
+    "old": (_rollouts, Case(is_old=True)),
+    "complex": (_rollouts, Case(is_complex=True)),
+    "one-replica": (_rollouts, Case(replicas=1)),
+    "no-gossip": (_rollouts, Case()),
+    "control/young": (_rollouts, Case(waits=False, has_file=False)),
+    "control/old": (_rollouts, Case(waits=False, has_file=False, is_old=True)),
+    "time-to-ready/young": (_time_to_ready, Case(replicas=1)),
+    "time-to-ready/old": (_time_to_ready, Case(replicas=1, is_old=True)),
+    "follower/young": (_followers, Case(waits=False, topology="leader")),
+    "follower/old": (_followers, Case(waits=False, topology="leader", is_old=True)),
+}
+_BATCHES = {"no-gossip": Batch("applied/no-gossip", _without_gossip)}
+
+SCENARIOS = [
+    Scenario(f"applied/{name}", [f"applied/{name}"], functools.partial(steps, case=case), batch=_BATCHES.get(name))
+    for name, (steps, case) in _CASES.items()
+]

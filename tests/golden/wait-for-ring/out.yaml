@@ -1,0 +1,198 @@
+apiVersion: v1
+kind: Pod
+metadata:
+  name: web
+  annotations:
+    habitat.sh/service: web
+    habitat.sh/license: accept-no-persist
+    habitat.sh/wait-for-ring: "true"
+    habitat.sh/launch-script: |
+      #!/bin/sh
+      unset HAB_LAUNCH_BINARY
+      [ "$HAB_PERSIST_LOOP_PERIOD_SECS" ] || export HAB_PERSIST_LOOP_PERIOD_SECS=5
+      (
+        for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
+        memory=/dev/shm/habitat-sup
+        mkdir -m 700 $memory
+        mkdir -p /hab/sup/default && cd /hab/sup/default || exit
+        [ ! -e data ] && [ -O "$memory" ] && printf %65536s '' >"$memory/room" && ln -s "$memory" data
+        rm -f "$memory/room"
+        [ -L data ] || echo "habitat.sh: a restart can lose the applied configuration: /dev/shm is full, or not writable"
+        only_applied() {
+          set -- "$1" $(od -An -N1 -tu1 "$1") $(od -An -v -j9 -N32 -tu8 "$1")
+          [ "$2" = 2 ] && [ $(($5 + $6)) -gt 0 ] && head -c 9 "$1" && head -c 16 /dev/zero && head -c 41 "$1" | tail -c 16 &&
+            head -c 24 /dev/zero && tail -c +$((66 + $3 + $4)) "$1"
+        }
+        id=
+        for file in data/*.rst; do (only_applied "$file") >data/applied && id=$(tr -d - </proc/sys/kernel/random/uuid) && break; done
+        rm -f MEMBER_ID data/*.rst data/INCARNATION
+        [ "$id" ] && printf %s "$id" >MEMBER_ID && mv data/applied "data/$id.rst"
+      ) 2>/dev/null
+      (
+        for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
+        unset http_proxy https_proxy
+        spec=/hab/sup/default/specs/web.spec package=
+        say() { echo "habitat.sh: $1"; }
+        for word; do
+          case $word in -* | /*) ;; */web | */web/*) package=$word ;; esac
+        done
+        [ "$package" ] || { say "the service does not wait for its ring: the arguments do not name its package"; exit; }
+        mkdir -p /hab/sup/default/specs
+        { echo 'desired_state = "down"'; grep -v ^desired_state $spec || echo "ident = \"$package\""; } >$spec.new &&
+          mv $spec.new $spec || exit
+        start() { grep -q '^desired_state = "down"' $spec && sed -i '/^desired_state/s/down/up/' $spec; }
+        census() { timeout 5 wget -q -O - --header "Authorization: Bearer $HAB_SUP_GATEWAY_AUTH_TOKEN" "http://127.0.0.1:9631/census"; }
+        clock() { IFS=. read -r now _ </proc/uptime; }
+        has_heard_ring() {
+          read -r members </habitat-launch-script/awaited-members
+          reason="no controller has listed the running members"
+          [ "$members" ] || return
+          reason="wget cannot read the Supervisor's census"
+          known=$(census | grep -oE '"local_member_id"|"gossip_ip":"[^"]*"') || return
+          for member in $members; do
+            reason="the Supervisor has not heard of the service at $member"
+            [ "$member" = none ] || case $known in *"\"$member\""*) ;; *) return 1 ;; esac
+          done
+        }
+        wait_and_start() {
+          clock; end=$((now + 30))
+          until has_heard_ring; do
+            clock
+            [ "$now" -lt $end ] || { say "the service starts without its ring after 30 s: $reason"; break; }
+            sleep 0.2 || sleep 1
+          done
+          start
+          until [ -e /hab/svc/web/PID ] || census >/dev/null; do sleep 1; start; done
+          start
+        }
+        say "the service waits for its ring"
+        wait_and_start &
+      ) 2>/dev/null
+      for hab in hab /hab/pkgs/*/hab/*/*/bin/hab bio; do command -v "$hab" >/dev/null && exec "$hab" sup "$@"; done
+      for launcher in /hab/pkgs/*/*-launcher/*/*/bin/*-launch; do :; done
+      exec "$launcher" "$@"
+    habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"cefdb6498663be35","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_LAUNCH_BINARY","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers","habitat-launch-script"],"volumeMounts":["/habitat","/habitat-launch-script"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"annotations":["habitat.sh/launch-script"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","labels"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,387109734,2225209023,953502341,1675332324],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2630291305,1563110872],"startupProbe":[3167601505,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[3846790771,2009241405],"volumeMounts":[550353942,4259250637],"labels":[1052860110,1199329878,1052860110,2511422538],"annotations":[2809790263]}}'
+    kustomize.toolkit.fluxcd.io/substitute: disabled
+  labels:
+    habitat.sh/ring: default
+    habitat.sh/service: web
+    habitat.sh/group: default
+    habitat.sh/topology: standalone
+spec:
+  containers:
+    - name: web
+      image: registry.example.com/acme/web:1.4.0-20260101000000
+      ports:
+        - {name: http, containerPort: 8080}
+        - name: hab-gossip-udp
+          containerPort: 9638
+          protocol: UDP
+        - name: hab-gossip-tcp
+          containerPort: 9638
+          protocol: TCP
+        - name: hab-http
+          containerPort: 9631
+          protocol: TCP
+      args:
+        - --peer-watch-file=/habitat/peers
+        - --sys-ip-address=$(POD_IP)
+      env:
+        - name: POD_IP
+          valueFrom:
+            fieldRef:
+              fieldPath: status.podIP
+        - name: POD_NAME
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.name
+        - name: HAB_LISTEN_GOSSIP
+          value: "0.0.0.0:9638"
+        - name: HAB_LISTEN_HTTP
+          value: "0.0.0.0:9631"
+        - name: HAB_LISTEN_CTL
+          value: "127.0.0.1:9632"
+        - name: HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS
+          value: "60"
+        - name: HABITAT_RING
+          value: default
+        - name: HABITAT_RING_SERVICE
+          value: habitat-ring-default.default.svc.cluster.local
+        - name: HAB_LICENSE
+          value: accept-no-persist
+        - name: HAB_LAUNCH_BINARY
+          value: /habitat-launch-script/launch
+        - name: HAB_RING_KEY
+          valueFrom:
+            secretKeyRef:
+              name: habitat-ring-default-key
+              key: ring-key
+      readinessProbe:
+        httpGet:
+          path: /services/web/default/health
+          port: 9631
+          scheme: HTTP
+        periodSeconds: 1
+        timeoutSeconds: 5
+        failureThreshold: 2
+      startupProbe:
+        exec:
+          command:
+            - /bin/sh
+            - "-c"
+            - |
+              exec 2>/dev/null
+              fail() { echo "$1"; exit 1; }
+              started() { read -r stat </proc/$1/stat && set -- ${stat##*) } && [ $1${18} != Z1 ] && ticks=${20}; }
+              read -r pid </hab/svc/web/PID
+              started "${pid:-0}" || fail "the service is not running"
+              since=$ticks; started self; age=$((ticks - since))
+              [ $age -ge 100 ] || { left=$((199 - age)); sleep 0.${left#1} && started $pid; } ||
+                fail "the service has not run for a second"
+              [ $age -lt 3000 ] || exit 0
+              open=,
+              for table in tcp tcp6; do
+                { read -r _; while read -r _ at _ state _ && [ $state = 0A ]; do open=$open$((0x${at##*:})),; done; } \
+                  </proc/net/$table
+              done
+              for port in 8080; do
+                case $open in *,$port,*) ;; *) fail "the service does not listen on port $port yet" ;; esac
+              done
+        periodSeconds: 1
+        timeoutSeconds: 5
+        failureThreshold: 2147483647
+      livenessProbe:
+        httpGet:
+          path: /
+          port: 9631
+          scheme: HTTP
+        periodSeconds: 10
+        timeoutSeconds: 5
+        failureThreshold: 3
+      lifecycle:
+        preStop:
+          sleep:
+            seconds: 2
+      volumeMounts:
+        - name: habitat-peers
+          mountPath: /habitat
+          readOnly: true
+        - name: habitat-launch-script
+          mountPath: /habitat-launch-script
+          readOnly: true
+  volumes:
+    - name: habitat-peers
+      downwardAPI:
+        items:
+          - path: peers
+            fieldRef:
+              fieldPath: metadata.annotations['habitat.sh/peers']
+    - name: habitat-launch-script
+      downwardAPI:
+        items:
+          - path: launch
+            fieldRef:
+              fieldPath: metadata.annotations['habitat.sh/launch-script']
+            mode: 365
+          - path: awaited-members
+            fieldRef:
+              fieldPath: metadata.annotations['habitat.sh/awaited-members']
