@@ -62,7 +62,7 @@ def _apply(workload: Workload, case: Case) -> None:
     workload.kubectl("exec", workload.pods()[0].name, "--", "sh", "-c", script)
     until("the applied value", lambda: all(_has_value(pod) and pod.ready for pod in workload.pods()), 90)
     if case.is_old:
-        workload.on_rolled_out = lambda pods: make_old(pods, FORMER_MEMBERS)
+        workload.on_rolled_out = lambda pods: make_old(pods, FORMER_MEMBERS, binds=())
     time.sleep(5)  # The restart for the value may yet make a pod unready.
     workload.wait_for_rollout()
 
