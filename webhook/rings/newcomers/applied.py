@@ -123,7 +123,7 @@ class AppliedCopier:
         self, members: Sequence[LiveSupervisor], takes_files: Callable[[LiveSupervisor], bool], now: float
     ) -> list[Message]:
         """Return one message for each member that lacks something. `members` has the oldest first."""
-        needs: list[tuple[LiveSupervisor, Mapping[AppliedName, _Latest]]] = []
+        needs: list[tuple[LiveSupervisor, dict[AppliedName, _Latest]]] = []
         for member in reversed(members) if self._latest else ():
             missing = self.missing(member)
             if missing and not takes_files(member):
