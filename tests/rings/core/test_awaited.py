@@ -21,6 +21,7 @@ def written(others, **own):
         ([STARTING | {"ready": True, "has_readiness_probe": False}], "none"),
         ([{"node_lost": True}, {"terminating_or_finished": True}, {"gossips": False}, {"running_since": None}], "none"),
         ([{}, {"ready": False, "address": "10.0.0.2:9640"}, OTHER_GROUP], "10.0.0.2 10.0.0.1"),
+        ([STARTING | {"running_since": NOW - 60}], "10.0.0.1"),
         ([OTHER_GROUP, OTHER_GROUP], "10.0.0.2"),
     ],
 )
@@ -36,6 +37,7 @@ def test_pod_waits_only_for_services_that_run(others, expected):
         ({"awaited_members": "none", "ready": True}, ""),
         ({"awaited_members": "none", "running_since": None}, ""),
         ({"awaited_members": "", "running_since": NOW - 600}, None),
+        ({"running_since": NOW - 60}, "10.0.0.2 10.0.0.1"),
         ({"waits_for_ring": False}, None),
     ],
 )

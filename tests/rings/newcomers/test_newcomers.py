@@ -91,12 +91,31 @@ def test_first_pod_of_a_group_gets_its_file_although_its_bind_comes_late(waits):
     assert (has_everything(new), seconds < 12) == (True, True)
 
 
+@pytest.mark.parametrize("has_probe", [True, False])
+def test_file_follows_the_export_that_a_bind_waits_for(has_probe):
+    application = ring(OLD, OF_PROXY, size=1, config="")
+    [provider] = application.providers()
+    new = application.consumer(has_readiness_probe=has_probe, ready_after=None if has_probe else 0)
+    application.run(6)
+    application.configs[provider] = "port = 80"
+    application.change(provider, config_generation="new")
+    assert application.seconds_until(lambda: has_everything(application.lab.listening[new])) < 20
+
+
+def test_new_member_of_another_group_keeps_everything_while_the_group_has_no_pod():
+    application = ring(OLD, size=1)
+    application.consumer()
+    application.run(5)
+    application.delete(application.providers()[0])
+    assert has_everything(first_process(application, waits_for_ring=True)[0])
+
+
 def test_rumors_arrive_unchanged_before_the_start_even_if_they_need_several_rounds():
-    large = [replace(FILE, file=f"é {n}", content=bytes([n]) * MAX_CONTENT_BYTES) for n in range(18)]
+    large = [replace(FILE, file=f"é {n}", content=bytes([n]) * MAX_CONTENT_BYTES) for n in range(34)]
     entries = [replace(CONFIG, encrypted=True, incarnation=2**64 - 1, sender="a"), *large]
     application = ring(OLD, entries, size=1)
     new, seconds = first_process(application, waits_for_ring=True)
-    assert (set(new.applied.values()), len(copies(application)), seconds < 10) == (set(entries), 2, True)
+    assert (set(new.applied.values()), len(copies(application)), seconds < 10) == (set(entries), 3, True)
 
 
 @pytest.mark.parametrize("options", [{"key": b"k" * 32}, {"gossips": False}])

@@ -46,7 +46,8 @@ def awaited_hosts(pods: Sequence[RingPod], now: float) -> dict[str, list[str]]:
         listed = (pod.awaited_members or "").split()[:MAX_AWAITED]
         if listed and hosts.issuperset(listed):
             return listed
-        return by_group.get(pod.service_group, [])[:MAX_AWAITED] or [host_of(other) for other in running[:1]]
+        of_group = [host for host in by_group.get(pod.service_group, [])[:MAX_AWAITED] if host != host_of(pod)]
+        return of_group or [host_of(other) for other in running[:2] if other is not pod][:1]
 
     return {pod.uid: choose(pod) for pod in waiting}
 
@@ -54,9 +55,9 @@ def awaited_hosts(pods: Sequence[RingPod], now: float) -> dict[str, list[str]]:
 def _with_running_service(pods: Iterable[RingPod], now: float) -> Iterable[RingPod]:
     """Yield the members that are Ready, or have had the time. A service may be unhealthy, and still have the values."""
     for pod in pods:
-        if not (pod.live and pod.gossips) or pod.running_since is None or pod.node_lost or may_be_waiting(pod, now):
+        if not (pod.live and pod.gossips) or pod.running_since is None or pod.node_lost:
             continue
-        if pod.ready or now - pod.running_since > WAIT_SECONDS:
+        if (pod.ready and not may_be_waiting(pod, now)) or now - pod.running_since > WAIT_SECONDS:
             yield pod
 
 

@@ -1,11 +1,12 @@
-"""Copy a group's applied configuration and uploaded files to the members that lack them.
+"""Copy applied configuration and uploaded files to the members of a ring that lack them.
 
 Only names and version numbers are kept between rounds. The content is read from a member when another one needs it.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections import Counter
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -22,6 +23,11 @@ _MAX_RECIPIENTS, _MAX_SOURCES = 16, 2
 _MAX_RETRY_SECONDS = 60.0
 _LONE_MEMBER_SECONDS = 30.0
 """No round probes the only member of a ring. It is read this often, so that `status` can say what ends with it."""
+_FORMER_ENTRIES_PER_SECOND = 50
+"""The interval grows with the length of its report."""
+
+Select = Callable[[LiveSupervisor, Collection[AppliedName]], Iterable[AppliedName]]
+"""Returns which of the things that a member lacks it is to get now."""
 
 
 class AppliedSummary(NamedTuple):
@@ -55,8 +61,8 @@ class AppliedCopier:
     def __init__(self, registry: SupervisorRegistry) -> None:
         self._registry = registry
         self._inventories: dict[str, _Inventory] = {}
-        self._latest: dict[tuple[RingKey, str], dict[AppliedName, _Latest]] = {}
-        self._lone_read_at = 0.0
+        self._latest: dict[RingKey, dict[AppliedName, _Latest]] = {}
+        self._next_lone_read = 0.0
 
     def update(self, members: Sequence[LiveSupervisor], now: float) -> None:
         """Store the reports of a round, and find the latest version of everything."""
@@ -72,11 +78,14 @@ class AppliedCopier:
             self._add_versions(LiveSupervisor(member.pod, member.member_id))
 
     def _read_lone_member(self, members: Sequence[LiveSupervisor], now: float) -> dict[str, ReportedState]:
-        if len(members) != 1 or now - self._lone_read_at < _LONE_MEMBER_SECONDS:
+        if len(members) != 1 or now < self._next_lone_read:
             return {}
-        self._lone_read_at = now
-        responses = self._registry.fetch_states([members[0].pod])
-        return {uid: response for uid, response in responses.items() if isinstance(response, ReportedState)}
+        self._next_lone_read = now + _LONE_MEMBER_SECONDS
+        [(uid, report)] = self._registry.fetch_states([members[0].pod]).items()
+        if not isinstance(report, ReportedState):
+            return {}
+        self._next_lone_read += report.age.entries / _FORMER_ENTRIES_PER_SECOND
+        return {uid: report}
 
     def _inventory(self, member: LiveSupervisor, report: ReportedState | None, now: float) -> _Inventory:
         inventory = self._inventories.get(member.member_id)
@@ -89,7 +98,7 @@ class AppliedCopier:
     def _add_versions(self, holder: LiveSupervisor) -> None:
         key = ring_key(self._registry.client, holder.pod)
         for name, version in self._inventories[holder.member_id].versions.items():
-            latest = self._latest.setdefault((key, name.group), {})
+            latest = self._latest.setdefault(key, {})
             if name in latest:
                 if version.incarnation > latest[name].version.incarnation:
                     latest[name] = _Latest(version, holder)
@@ -98,36 +107,37 @@ class AppliedCopier:
 
     @property
     def summaries(self) -> list[AppliedSummary]:
-        found = []
-        for (_, group), latest in self._latest.items():
-            config = latest.get(AppliedName(group))
-            has_values = config is not None and not config.version.is_blank
-            files = sum(name.file is not None for name in latest)
-            if has_values or files:
-                found.append(AppliedSummary(group.partition("@")[0], has_values, files))
-        return sorted(found)
+        if not self._latest:
+            return []
+        with_values, files = set[str](), Counter[str]()
+        for name, (version, _) in (item for latest in self._latest.values() for item in latest.items()):
+            group = name.group.partition("@")[0]
+            if name.file is not None:
+                files[group] += 1
+            elif not version.is_blank:
+                with_values.add(group)
+        return [AppliedSummary(group, group in with_values, files[group]) for group in sorted({*with_values, *files})]
 
     def missing(self, member: LiveSupervisor) -> dict[AppliedName, _Latest]:
-        """Return what a member lacks of its own group."""
+        """Return what a member lacks."""
         inventory = self._inventories.get(member.member_id)
         if inventory is None or member.service is None:
             return {}
-        latest = self._latest.get((ring_key(self._registry.client, member.pod), member.service.group), {})
+        latest = self._latest.get(ring_key(self._registry.client, member.pod), {})
         return {
             name: entry
             for name, entry in latest.items()
             if name not in inventory.versions or inventory.versions[name].incarnation < entry.version.incarnation
         }
 
-    def plan(
-        self, members: Sequence[LiveSupervisor], takes_files: Callable[[LiveSupervisor], bool], now: float
-    ) -> list[Message]:
-        """Return one message for each member that lacks something. `members` has the oldest first."""
+    def plan(self, members: Sequence[LiveSupervisor], select: Select, now: float) -> list[Message]:
+        """Return one message for each member that lacks something that is selected. `members` has the oldest first."""
+        if not self._latest:
+            return []
         needs: list[tuple[LiveSupervisor, dict[AppliedName, _Latest]]] = []
-        for member in reversed(members) if self._latest else ():
+        for member in reversed(members):
             missing = self.missing(member)
-            if missing and not takes_files(member):
-                missing = {name: entry for name, entry in missing.items() if name.file is None}
+            missing = {name: missing[name] for name in select(member, missing)}
             if missing and len(needs) < _MAX_RECIPIENTS and self._begin_attempt(member, now):
                 needs.append((member, missing))
         rumors = self._read_rumors(missing for _, missing in needs)

@@ -3,15 +3,21 @@
 1. Applied configuration precedes whatever lets a service start: an election's result, a bind, or an awaited member.
 2. Files do too, except that they follow binds. A Supervisor never writes a file that arrives while its loaded service
    waits for a bind (testbed/supervisor.md#applied-configuration).
+3. Those of other groups come last. A member stores them for the time when such a group has no pod.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, field
 
+import orjson
+
 from webhook.rings.binds.deliverer import Deliverer
+from webhook.rings.binds.views import View
 from webhook.rings.core.awaited import may_be_waiting
+from webhook.rings.gossip.reported_services import Bind
+from webhook.rings.gossip.rumors import AppliedName
 from webhook.rings.messages import Message, MessageKind
 from webhook.rings.newcomers.applied import AppliedCopier
 from webhook.rings.newcomers.members import MemberCopier
@@ -47,11 +53,12 @@ class Deliveries:
         self._sender, self._new_sender = new_sender(), new_sender
 
     def before_elections(self, members: Observation, elections: Sequence[Message], now: float) -> Delivered:
-        """Serve only the members that one of these messages lets start, because a failover must not wait for others."""
+        """Serve the members that one of these messages lets start, unless that would delay a change of leader."""
         delivered = Delivered()
         self.applied.update(members.supervisors, now)
-        starting = {m.recipient.member_id for m in elections if is_result(m) and not m.recipient.pod.has_been_ready}
-        self._copy_applied([s for s in members.supervisors if s.member_id in starting], delivered, now)
+        recipients = {message.recipient.pod for message in elections if is_result(message)}
+        if recipients and not any(pod.has_been_ready for pod in recipients):
+            self._copy_applied([s for s in members.supervisors if s.pod in recipients], delivered, now)
         return delivered
 
     def after_elections(
@@ -76,21 +83,38 @@ class Deliveries:
         self._binds.record_sent(sent, now)
         self._members.record_sent(sent)
 
-        self._copy_applied([s for s in recipients if s.service and s.service.binds], delivered, now)
+        self._copy_applied(recipients, delivered, now, of_all_groups=not hurried)
 
-    def _copy_applied(self, members: Sequence[LiveSupervisor], delivered: Delivered, now: float) -> None:
-        if messages := self.applied.plan(members, lambda member: self._takes_files(member, now), now):
+    def _copy_applied(
+        self, members: Sequence[LiveSupervisor], delivered: Delivered, now: float, *, of_all_groups: bool = False
+    ) -> None:
+        def select(member: LiveSupervisor, missing: Collection[AppliedName]) -> list[AppliedName]:
+            own = _of_own_group(member, missing)
+            if own and not self._takes_files(member, now):
+                return [name for name in own if name.file is None]
+            return own or (list(missing) if of_all_groups else [])
+
+        if messages := self.applied.plan(members, select, now):
             # The copier has its own backoff, which also spares the members from which it reads.
             self.applied.record_sent(delivered.send(self._new_sender(), messages, now), now)
 
     def _takes_files(self, member: LiveSupervisor, now: float) -> bool:
-        binds = member.service.binds if member.service else ()
-        if not binds or member.pod.has_been_ready or may_be_waiting(member.pod, now):
+        pod, binds = member.pod, member.service.binds if member.service else ()
+        if not binds or (pod.has_been_ready and pod.has_readiness_probe) or may_be_waiting(pod, now):
             return True
         view = self._binds.views.of(member)
-        return view is not None and all(view.group(bind.group).first for bind in binds)
+        return view is not None and all(_is_satisfied(bind, view) for bind in binds)
 
     def _ends_wait_early(self, message: Message, now: float) -> bool:
         recipient = message.recipient
         is_awaited = message.kind is MessageKind.COPY and may_be_waiting(recipient.pod, now)
-        return is_awaited and bool(self.applied.missing(recipient))
+        return is_awaited and bool(_of_own_group(recipient, self.applied.missing(recipient)))
+
+
+def _of_own_group(member: LiveSupervisor, names: Collection[AppliedName]) -> list[AppliedName]:
+    return [name for name in names if member.service and name.group == member.service.group]
+
+
+def _is_satisfied(bind: Bind, view: View) -> bool:
+    first = view.group(bind.group).first
+    return first is not None and set(bind.required).issubset(orjson.loads(first.exports or b"{}"))
