@@ -58,7 +58,7 @@ def prepare(
     keeps_data = options.topology == "leader" and not options.stateless
     on_volume = saved_state.must_discard(options, pod_spec, storage)
     would_resume = keeps_data and on_volume
-    waits = options.wait_for_ring and ring_wait.can_wait(
+    waits = options.wait_for_ring == "true" and ring_wait.can_wait(
         spec, pod_spec, shell, storage, _obstacle(container, has_shell=bool(shell.path)), collector
     )
     path = shell.path if shell.is_known or copy.container or waits else ""

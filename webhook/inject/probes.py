@@ -146,7 +146,7 @@ def _may_wait_for_peers(spec: SupervisorSpec) -> bool:
     """Return whether the service may wait for other pods before it starts. Its health is 500 until then."""
     options = spec.options
     waits_for_binds = bool(options.bind) and options.binding_mode != "relaxed"
-    return options.topology == "leader" or waits_for_binds or bool(options.wait_for_ring)
+    return options.topology == "leader" or waits_for_binds or options.wait_for_ring == "true"
 
 
 def _http_path(probe: Any) -> Any:

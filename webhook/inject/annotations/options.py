@@ -282,14 +282,15 @@ class Options:
         default=(),
         flag=Flag("--peer", repeat=True),
     )
-    wait_for_ring: bool | None = option(
-        kinds.BOOLEAN,
+    wait_for_ring: str = option(
+        kinds.choice("true", "false"),
         "true: the service starts only when its Supervisor has the values of `hab config apply`, the files of "
         "`hab file upload`, and the running members of its group, or after 30 seconds.",
         becomes="a script that runs before the Supervisor",
         example="true",
+        default="false",
         since="0.7",
-        unset=(False,),
+        off_value="false",
     )
     gossip_port: int = option(
         kinds.PORT,
