@@ -127,7 +127,7 @@ def _time_to_ready(run: Run, case: Case) -> None:
     delays = []
     for _ in range(run.options.repeats(ROLLOUTS)):
         if case.is_old:
-            make_old([pod for workload in workloads for pod in workload.pods()], FORMER_MEMBERS)
+            make_old([pod for workload in workloads for pod in workload.pods()], FORMER_MEMBERS, binds=())
         workloads[0].kubectl("rollout", "restart", "deployment")
         for workload in workloads:
             workload.wait_for_rollout()
