@@ -23,6 +23,7 @@ from webhook.common.findings.apply_warnings import ApplyWarning
 from webhook.common.names.keys import INJECTED, PREFIX
 from webhook.common.objects.owners import KINDS_WITH_REPLICA_SETS
 from webhook.common.objects.raw import annotations_of, mapping, sequence
+from webhook.common.objects.volumes import outlives_pod, var_folder
 from webhook.inject.annotations.container import OWN_KEY_FLAGS, OWN_KEY_VARIABLES
 from webhook.inject.annotations.spec import SupervisorSpec
 
@@ -146,9 +147,13 @@ def _check_stalled_rollout(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any
 
 def _check_volume(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
     edit = _Edit.of(reviewed)
-    if edit is None or data_location(edit.old) is None or edit.keeps_volume:
+    if edit is None or data_location(edit.old) is None:
         return
     old, new = edit.old_spec, edit.new_spec
+    if edit.keeps_volume:
+        if _keeps_var(edit.old, old) and not _keeps_var(edit.new, new):
+            yield {"setting": "the mount of var", "advice": edit.advice("run new with --keep-var, or undo it")}
+        return
     changes = {
         PREFIX + "data-claim": old.options.data_claim != new.options.data_claim,
         PREFIX + "data-volume": old.options.data_volume != new.options.data_volume,
@@ -157,6 +162,10 @@ def _check_volume(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
     }
     setting = next((name for name, has_changed in changes.items() if has_changed), "the data folder's mount")
     yield {"setting": setting, "advice": edit.advice("copy the data, or undo the edit")}
+
+
+def _keeps_var(reviewed: ReviewedWorkload, spec: SupervisorSpec) -> bool:
+    return outlives_pod(reviewed.injected, reviewed.injected_container, var_folder(spec.service))
 
 
 def _check_injection(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import Any
 
+from webhook.admission.clustered import CLUSTER_CHECKS
 from webhook.admission.decision import ReviewResponse, build_decision
 from webhook.admission.edits import EDIT_CHECKS
 from webhook.admission.fields import FIELD_CHECKS
@@ -35,7 +36,15 @@ from webhook.inject.annotations.options import WORKLOAD_OPTIONS
 from webhook.inject.annotations.problems import Problem
 from webhook.inject.workloads import workload_settings
 
-ALL_CHECKS = {**EDIT_CHECKS, **STORAGE_CHECKS, **INSTALLATION_CHECKS, **CHECKS, **MESH_CHECKS, **FIELD_CHECKS}
+ALL_CHECKS = {
+    **EDIT_CHECKS,
+    **STORAGE_CHECKS,
+    **CLUSTER_CHECKS,
+    **INSTALLATION_CHECKS,
+    **CHECKS,
+    **MESH_CHECKS,
+    **FIELD_CHECKS,
+}
 """The warnings about data come first, because a response has room for only a few."""
 
 

@@ -1,7 +1,8 @@
 """Check a workload against the Services, ConfigMaps and Secrets in the same files, with the code that `status` uses.
 
 An object is unknown, and causes no finding, if the files do not have it, have it twice, have it in a form that the
-API server would refuse, or have it in a form that another tool completes.
+API server would refuse, or have it in a form that another tool completes. Only the Service of
+habitat.sh/resolve-members is expected in the files, because it belongs to its StatefulSet.
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ from typing import Any
 
 import orjson
 
+from webhook.admission.clustered import clustering_of
 from webhook.admission.warnings import ReviewedWorkload
 from webhook.common.findings.model import Finding
 from webhook.common.findings.pod_causes import Cause
@@ -24,6 +26,7 @@ from webhook.common.objects.raw import annotations_of, containers_of, mapping, s
 from webhook.common.text import list_names
 from webhook.diagnosis.explain.installation_context import InstallationContext
 from webhook.diagnosis.status.causes import missing_key
+from webhook.diagnosis.status.clustered import describe_fault, service_fault
 from webhook.diagnosis.variables import ConfigVariables, Values, key_references, read_values
 from webhook.inject import inject
 from webhook.inject.annotations.binds import EXPORTS_TABLE, ServiceBind
@@ -113,6 +116,18 @@ class RelatedObjects:
             if reason.cause is Cause.CONFIG_VARIABLE:  # A missing key is reported above.
                 yield Finding(reason.cause, reason.message)
         yield from self._overridden_settings(spec.options, pod)
+        yield from self._unresolved_members(reviewed)
+
+    def _unresolved_members(self, reviewed: ReviewedWorkload) -> Iterator[Finding]:
+        namespace, name = reviewed.context.namespace, clustering_of(reviewed).members_service
+        if not name:
+            return
+        if service := self._find("Service", namespace, name):
+            fault = service_fault(service, mapping(mapping(reviewed.injected, "metadata"), "labels"))
+        else:
+            fault = "" if (namespace, name) in self._by_kind["Service"] else "is not in these files"
+        if fault:
+            yield Finding(RingCode.MEMBERS_NOT_RESOLVED, describe_fault(name, fault))
 
     def _overridden_settings(self, options: Options, pod: RingPod) -> Iterator[Finding]:
         """Report the settings of habitat.sh/config-from-env that user.toml sets, even if only to a placeholder."""

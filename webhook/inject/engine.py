@@ -24,6 +24,7 @@ from webhook.inject import (
     init_containers,
     launch_script,
     lifecycle,
+    member_dns,
     membership,
     ports,
     probes,
@@ -359,6 +360,8 @@ class _Injection:
         filesystem.write_fs_group(patch, identity, spec, self.spec)
         membership.write_labels(patch, self.metadata, membership.desired_labels(spec), collector)
         init_containers.write(patch, self.spec, target, [*filter(None, (copier, copy.container))], collector)
+        if spec.options.resolve_members == "true":
+            member_dns.write(patch, self.spec, self.context, collector)
         check_pod(self.spec, spec.options.discovery, collector)
         return eviction.desired_annotations(self.annotations, spec, storage, collector) | script, shell
 

@@ -39,7 +39,7 @@ class Patch:
         """Append items to the list parent[name]. Create the list if it is absent, null or empty."""
         if not items:
             return
-        if name == "args":
+        if name in ("args", "searches"):
             self.added.setdefault(name, []).extend(items)
         else:
             self.remember(name, map(_MOUNT_PATH if name == "volumeMounts" else _NAME, items), items)

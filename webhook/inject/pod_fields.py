@@ -13,7 +13,7 @@ def check_pod(spec: Mapping[str, Any], discovery: str, collector: ProblemCollect
     """Warn about fields that belong to the user and are never changed."""
     if spec.get("hostNetwork"):
         collector.warn(PodWarning.HOST_NETWORK)
-    if discovery == "dns" and _uses_node_dns(spec):
+    if discovery == "dns" and uses_node_dns(spec):
         collector.warn(PodWarning.CLUSTER_DNS_MISSING)
     if spec.get("restartPolicy") in ("OnFailure", "Never"):
         collector.warn(PodWarning.CONTAINER_NEVER_EXITS, policy=spec["restartPolicy"])
@@ -21,7 +21,7 @@ def check_pod(spec: Mapping[str, Any], discovery: str, collector: ProblemCollect
         collector.warn(PodWarning.SHARED_PROCESS_NAMESPACE)
 
 
-def _uses_node_dns(spec: Mapping[str, Any]) -> bool:
+def uses_node_dns(spec: Mapping[str, Any]) -> bool:
     """Return whether names are resolved as on the node. With hostNetwork, ClusterFirst means that, too."""
     policy = spec.get("dnsPolicy") or "ClusterFirst"
     return policy == "Default" or (policy == "ClusterFirst" and bool(spec.get("hostNetwork")))

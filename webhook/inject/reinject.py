@@ -26,6 +26,7 @@ from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.objects.raw import mapping, sequence
 from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.init_containers import INHERITED_FIELDS, SECURITY_FIELDS, is_injected_mount
+from webhook.inject.member_dns import searches_of
 from webhook.inject.patch import Operation, Pod, covers
 from webhook.inject.record import InjectionRecord
 from webhook.inject.uninject import (
@@ -73,6 +74,8 @@ class Merge:
             for mount in sequence(container, "volumeMounts")
         }
         self._merge_list("volumes", current_spec, spec, mounted)
+        if "searches" in self.new_record.added and sorted(searches_of(spec)) == sorted(searches_of(current_spec)):
+            spec["dnsConfig"] = current_spec["dnsConfig"]  # A domain that was added after ours stays there.
         return {**desired, "spec": spec}
 
     def _merge_container(self, current: Mapping[str, Any], desired: Mapping[str, Any]) -> dict[str, Any]:

@@ -15,6 +15,7 @@ from typing import Any
 from webhook.common.names.keys import EVICTABLE_VOLUMES, WRITTEN
 from webhook.common.objects.raw import annotations_of, containers_of, mapping, sequence
 from webhook.inject.annotations.kinds import PROBE_NAMES
+from webhook.inject.member_dns import searches_of
 from webhook.inject.membership import ROLE_LABELS
 from webhook.inject.patch import Pod
 from webhook.inject.record import NULL_SUFFIX, USERS_ARGS, InjectionRecord, checksums, read
@@ -66,6 +67,7 @@ def without_injection(pod: Pod, record: InjectionRecord) -> Pod:
                     for container in spec[kind]
                 ]
         _remove_list_entries(spec, "volumes", record)
+        _remove_search_domain(spec, record)
         _remove_map_entries(spec, "securityContext", record.members("securityContext"), record)
     _remove_map_entries(metadata, "labels", record.members("labels") | dict.fromkeys(ROLE_LABELS), record)
     # A forged record must not hide other annotations, such as those that a policy checks.
@@ -174,6 +176,13 @@ def _remove_args(container: dict[str, Any], record: InjectionRecord) -> None:
             seen[text] += 1
         container["args"] = kept
     _restore_empty_field(container, "args", record)
+
+
+def _remove_search_domain(spec: dict[str, Any], record: InjectionRecord) -> None:
+    if (injected := record.members("searches")) and (searches := searches_of(spec)):
+        spec["dnsConfig"] = {**spec["dnsConfig"], "searches": [name for name in searches if name not in injected]}
+        _restore_empty_field(spec["dnsConfig"], "searches", record)
+        _restore_empty_field(spec, "dnsConfig", record)
 
 
 def _remove_list_entries(parent: dict[str, Any], name: str, record: InjectionRecord) -> None:

@@ -135,12 +135,21 @@ class KubeObject:
         return template if self.takes_injection else _with_knative_names(template)
 
     @property
+    def template_with_subdomain(self) -> Any:
+        """The pod template with the subdomain that the controller of a StatefulSet gives its pods."""
+        template = self.template
+        if self.kind != "StatefulSet" or not isinstance(value_at(template, ("spec",)), dict):
+            return template
+        subdomain = string(mapping(self.value, "spec"), "serviceName")
+        return {**template, "spec": {**template["spec"], "subdomain": subdomain}}
+
+    @property
     def pod(self) -> Any:
         """The pod template with the labels that the controller adds, because policy rules can select pods by them.
 
         Their values are not known yet, so they are empty.
         """
-        template, controller_labels = self.template, _CONTROLLER_LABELS.get(self.kind)
+        template, controller_labels = self.template_with_subdomain, _CONTROLLER_LABELS.get(self.kind)
         if not controller_labels or not isinstance(template, dict):
             return template
         metadata = mapping(template, "metadata")

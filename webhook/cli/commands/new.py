@@ -21,6 +21,7 @@ from webhook.diagnosis.cluster.existing_workload import read_existing
 from webhook.diagnosis.cluster.preflight import preflight_warnings
 from webhook.inject.annotations.kinds import BIND, GROUP, OBJECT
 from webhook.inject.decide import INJECTION_LABEL
+from webhook.packages.generator.clustered import DEFAULT_STORAGE
 from webhook.packages.generator.defaults import with_hooks_of
 from webhook.packages.generator.existing import Existing
 from webhook.packages.generator.flags import (
@@ -58,6 +59,7 @@ _EPILOG = f"""{PACKAGE_HELP}
 Examples:
   {PROGRAM} new core/redis --accept-license | kubectl apply -f -
   {PROGRAM} new core/redis --topology leader --image registry.example.com --accept-license > redis.yaml
+  {PROGRAM} new core/etcd --clustered --storage 20Gi --accept-license
   {PROGRAM} new acme/web --bind database:service/postgresql15-leader --config 'workers = 4' --accept-license
   {PROGRAM} new results/ --image registry.example.com --storage 10Gi --accept-license
   {PROGRAM} new core/redis --defaults
@@ -80,7 +82,8 @@ Exit status:
 @click.option(
     "--replicas",
     type=click.IntRange(min=0),
-    help="Number of pods.  [default: 1, or 3 with a leader; a running workload that has more keeps them]",
+    help="Number of pods.  [default: 1, or 3 with a leader or --clustered; "
+    "a running workload that has more keeps them]",
 )
 @click.option(
     "--topology",
@@ -88,6 +91,12 @@ Exit status:
     default="standalone",
     show_default=True,
     help="leader: the pods elect a leader. Adds Services for the leader and the followers, and a disruption budget.",
+)
+@click.option(
+    "--clustered",
+    is_flag=True,
+    help="The service forms its own cluster, as etcd does. Gives the pods names that last, volumes "
+    f"({DEFAULT_STORAGE} without --storage), and a disruption budget.",
 )
 @click.option(
     "--group",
@@ -102,6 +111,13 @@ Exit status:
     callback=checked_by(check_size),
     metavar="SIZE",
     help="Print a StatefulSet that gives each pod a volume of this size for the service's data, such as 10Gi.",
+)
+@click.option(
+    "--keep-var",
+    "keeps_var",
+    is_flag=True,
+    help="Also keep the service's folder var on that volume.  [default: if the workload is known to be new, and its "
+    "package never names its data folder]",
 )
 @click.option(
     "--ready-command",
@@ -141,7 +157,7 @@ Exit status:
     default="",
     callback=checked_as(OBJECT),
     metavar="NAME",
-    help="Use your own Secret, and print none. It needs the key user.toml, or password for our PostgreSQL hooks.",
+    help="Use your own Secret, and print none. It needs the key user.toml, or the key that a note names.",
 )
 @click.option("--package-hooks", is_flag=True, help="Keep the package's own hooks in a PostgreSQL leader group.")
 @click.option("--restricted", is_flag=True, help="Run without root, as the Pod Security Standard restricted requires.")
@@ -216,7 +232,7 @@ def _read_existing(workload: WorkloadOptions, kubeconfig: Path | None, context: 
         context,
         workload.namespace,
         workload.name,
-        has_claims=bool(workload.storage),
+        has_claims=workload.has_claims,
         secret_name=secret_name,
     )
     if existing.failure and workload.has_state:

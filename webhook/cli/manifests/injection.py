@@ -54,7 +54,7 @@ def inject_workload(
     if problems:
         malformed = ReviewedWorkload(workload, context, Outcome(Reason.INVALID, []))
         return _invalid(workload, tuple(map(str, problems)), warnings_at_apply(malformed, ()))
-    reviewed = ReviewedWorkload(workload, context, inject(workload.template, context))
+    reviewed = ReviewedWorkload(workload, context, inject(workload.template_with_subdomain, context))
     outcome = with_follow_checked(reviewed.outcome, workload.value, context)
     warnings = warnings_at_apply(reviewed, outcome.problems, related)
     return _change_for(workload, outcome, warnings, "" if given_namespace else _ASSUMED_NAMESPACE_NOTE)

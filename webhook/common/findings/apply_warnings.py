@@ -85,6 +85,30 @@ class ApplyWarning(WarningKind, Enum):
             'still runs. If the group keeps no data, set `habitat.sh/stateless: "true"`.'
         ),
     )
+    DATA_IN_VAR = (
+        "DataInVar",
+        "{package} keeps its data in var, which is lost with the pod: save the data, and run new with --keep-var",
+        "The volume has only the data folder. See [Keep the folder var](clustered-services.md#keep-the-folder-var).",
+    )
+    CLUSTER_PLAN_FAILS = (
+        "ClusterPlanFails",
+        "{package} forms no cluster that lasts in these pods: create one with new --clustered",
+        (
+            "The members need volumes, host names that they can resolve, and the topology standalone. See [Run a "
+            "service that clusters itself](clustered-services.md). If you want separate pods without lasting data, set "
+            '`habitat.sh/stateless: "true"`.'
+        ),
+    )
+    MEMBERS_START_IN_ORDER = (
+        "MembersStartInOrder",
+        "a member that waits for the others keeps them from starting: set podManagementPolicy: Parallel",
+        "To change that field, delete the StatefulSet with `--cascade=orphan`, and apply it again.",
+    )
+    EDIT_RESIZES_CLUSTER = (
+        "EditResizesCluster",
+        "replicas changes from {old} to {new}: also add or remove these members with the service's own tools",
+        "See [What stays your work](clustered-services.md#what-stays-your-work).",
+    )
     FEATURE_OFF = (
         "FeatureOff",
         "{effect}, because the installation has {value}",

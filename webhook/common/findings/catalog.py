@@ -29,6 +29,8 @@ SAME_CONDITION: tuple[tuple[FindingKind, ...], ...] = (
     (ApplyWarning.LEADER_CAN_LOSE_DATA, RingCode.DATA_AT_RISK),
     (ApplyWarning.LEADER_PLAN_FAILS, RingCode.PLAN_FAILS),
     (ApplyWarning.DATA_NOT_ON_CLAIM, RingCode.DATA_NOT_ON_CLAIM),
+    (ApplyWarning.DATA_IN_VAR, RingCode.DATA_IN_VAR),
+    (ApplyWarning.CLUSTER_PLAN_FAILS, RingCode.CLUSTER_PLAN_FAILS),
     (ApplyWarning.LEADER_WITH_GATEWAY_TOKEN, RingCode.GATEWAY_GUARDED),
     (ApplyWarning.LEADER_WITH_OWN_KEY, RingCode.KEY_UNKNOWN),
     (ApplyWarning.EDIT_SPLITS_GROUP, RingCode.DATA_IN_ANOTHER_GROUP),

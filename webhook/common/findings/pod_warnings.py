@@ -153,6 +153,11 @@ class PodWarning(WarningKind, Enum):
         "HostNetwork",
         "hostNetwork: the Supervisor uses ports of the node, so two such pods cannot run on the same node",
     )
+    CANNOT_RESOLVE_MEMBERS = (
+        "CannotResolveMembers",
+        "habitat.sh/resolve-members has no effect: {obstacle}",
+        "See [Run a service that clusters itself](clustered-services.md#a-package-of-your-own).",
+    )
     CLUSTER_DNS_MISSING = (
         "ClusterDnsMissing",
         "discovery dns needs the cluster's DNS, or the Supervisor exits with 2: set dnsPolicy: ClusterFirstWithHostNet",

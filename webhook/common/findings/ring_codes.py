@@ -357,6 +357,24 @@ class RingCode(FindingKind, Enum):
         "The pods of a service with data have a claim, but it is not mounted at or above the service's data folder.",
         "Name the volume in habitat.sh/data-volume. That does no harm if the service uses another folder.",
     )
+    DATA_IN_VAR = (
+        "DataInVar",
+        Severity.NOTE,
+        "A public plan keeps its data in the service's folder var, and the pod's volume has only the data folder.",
+        "Save the data, because the next rollout erases it. Then run `habitat-webhook new` with --keep-var.",
+    )
+    CLUSTER_PLAN_FAILS = (
+        "ClusterPlanFails",
+        Severity.NOTE,
+        "Several pods run a public plan that clusters itself, but not in the shape that it needs.",
+        "Back up the data. Create a cluster with `habitat-webhook new --clustered --name NAME`, and restore it there.",
+    )
+    MEMBERS_NOT_RESOLVED = (
+        "MembersNotResolved",
+        Severity.ERROR,
+        "Pods have habitat.sh/resolve-members, but the Service that gives them their names is missing or unfit.",
+        "Apply that Service with a selector for these pods, clusterIP: None, and publishNotReadyAddresses: true.",
+    )
     UNKNOWN_OWNER = (
         "UnknownOwner",
         Severity.NOTE,
@@ -380,7 +398,7 @@ class RingCode(FindingKind, Enum):
     NO_BUDGET = (
         "NoDisruptionBudget",
         Severity.NOTE,
-        "No PodDisruptionBudget selects the pods of a leader group, so draining nodes can stop all of them at once.",
+        "No PodDisruptionBudget selects the pods of a leader group or a cluster, so drains can stop them all at once.",
         f"Create a PodDisruptionBudget with maxUnavailable: 1 that selects these pods. {_IF_STATELESS}",
     )
     CONTROLLER_BLOCKED = (

@@ -16,6 +16,17 @@ def data_folder(service: str) -> str:
     return f"/hab/svc/{service}/data"
 
 
+def var_folder(service: str) -> str:
+    """Return the folder that Habitat gives a service for logs and other files that change. Some keep data there."""
+    return f"/hab/svc/{service}/var"
+
+
+def outlives_pod(pod: Mapping[str, Any], container: Mapping[str, Any], folder: str) -> bool:
+    """Return whether a folder of a container is on a persistent volume."""
+    mount = mount_containing(container, folder)
+    return bool(mount) and is_persistent(pod, mount)
+
+
 def mount_containing(container: Mapping[str, Any], folder: str) -> Mapping[str, Any]:
     """Return the innermost mount at or above a folder, or {} if the folder is on the container's own file system."""
     mounts = {

@@ -1,7 +1,7 @@
 """Read the TOML files that describe public plans, and find the plan of a package.
 
-A file has the fields of `Plan` as its keys, and those of `LeaderSetup` in its table `[leader]`. Its facts come from the
-plan's folder in habitat-sh/core-plans.
+A file has the fields of `Plan` as its keys, and those of `Setup` in its table `[leader]`. A file in `clustered` has
+those of `ClusterPlan`, and the table `[setup]`. The facts come from the plan's folder in habitat-sh/core-plans.
 """
 
 from __future__ import annotations
@@ -10,6 +10,7 @@ import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from importlib.resources import files
+from importlib.resources.abc import Traversable
 from typing import Any
 
 import rtoml
@@ -26,6 +27,8 @@ class Setting:
     value: Any
     reason: str
     """The clause that explains the setting in the manifest."""
+    is_essential: bool = False
+    """Whether the members of a cluster find each other only with this value."""
     min_replicas: int = 0
     max_replicas: float = math.inf
 
@@ -46,7 +49,7 @@ class Password:
 
     key: str
     """The key of the Secret from which clients read it."""
-    settings: Sequence[str]
+    settings: Sequence[str] = ()
     """The paths of the settings that get it, through habitat.sh/config-secret."""
     folder: str = ""
     """Where to mount the Secret, if the hooks read the password from a file instead of those settings."""
@@ -54,11 +57,18 @@ class Password:
     """The variable that has it in the container, for the service's own client."""
     unless: Mapping[str, Any] = field(default_factory=dict)
     """The values of settings with which the service runs without this password."""
+    length: int = 48
+    """The number of hexadecimal digits."""
+
+    @property
+    def is_in_user_toml(self) -> bool:
+        """Whether the service reads it from its configuration, instead of from its own key of the Secret."""
+        return bool(self.settings) and not self.folder
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class LeaderSetup:
-    """What `new --topology leader` adds to the manifest."""
+class Setup:
+    """What `new --topology leader` or `new --clustered` adds to the manifest."""
 
     ready_command: str = ""
     hooks: str = ""
@@ -104,7 +114,7 @@ class Plan:
     password_settings: Sequence[str] = ()
     """The settings that have a password under the package's own hooks."""
     durable_format: DurableFormat | None = None
-    leader: LeaderSetup = field(default_factory=LeaderSetup)
+    leader: Setup = field(default_factory=Setup)
 
     def covers(self, version: str) -> bool:
         """Return whether a version is within the limits. A version that does not begin with a number always is."""
@@ -112,23 +122,59 @@ class Plan:
         return major is None or (self.min_version <= major and (self.max_version is None or major <= self.max_version))
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ClusterPlan:
+    """What a service with its own consensus needs. The defaults are for a package that is not known.
+
+    It is not a `Plan`, because the controller takes those for evidence of data that a leader has to protect.
+    """
+
+    package: str = ""
+    defect: str = ""
+    """What goes wrong in several pods without lasting names and volumes, as a clause."""
+    member: str = "{}"
+    separator: str = " "
+    """These two say how the variable with the members spells and joins their host names."""
+    variables: Mapping[str, str] = field(default_factory=dict)
+    files: Mapping[str, str] = field(default_factory=dict)
+    """The files that settings refer to, by their names in CLUSTER_FILES_FOLDER."""
+    shutdown_timeout: int | None = None
+    requests: Mapping[str, str] = field(default_factory=dict)
+    setup: Setup = field(default_factory=Setup)
+
+
 def parse_plan(text: str) -> Plan:
     """Parse the TOML of one plan. An unknown or missing key raises TypeError."""
     values = rtoml.loads(text)
-    leader = values.pop("leader", {})
-    leader["settings"] = [Setting(**entry) for entry in leader.get("settings", ())]
-    leader["passwords"] = [Password(**entry) for entry in leader.get("passwords", ())]
+    values["leader"] = _parse_setup(values.get("leader", {}))
     if "durable_format" in values:
         values["durable_format"] = DurableFormat(**values["durable_format"])
-    return Plan(**values, leader=LeaderSetup(**leader))
+    return Plan(**values)
 
 
-def _read_plans() -> list[Plan]:
-    paths = sorted((path for path in files(__package__).iterdir() if path.name.endswith(".toml")), key=str)
-    return [parse_plan(path.read_text(encoding="utf-8")) for path in paths]
+def _parse_cluster_plan(text: str) -> ClusterPlan:
+    values = rtoml.loads(text)
+    values["setup"] = _parse_setup(values["setup"])
+    return ClusterPlan(**values)
 
 
-PLANS = _read_plans()
+def _parse_setup(table: dict[str, Any]) -> Setup:
+    table["settings"] = [Setting(**entry) for entry in table.get("settings", ())]
+    table["passwords"] = [Password(**entry) for entry in table.get("passwords", ())]
+    return Setup(**table)
+
+
+def _read_files(folder: Traversable) -> list[str]:
+    paths = sorted((path for path in folder.iterdir() if path.name.endswith(".toml")), key=str)
+    return [path.read_text(encoding="utf-8") for path in paths]
+
+
+PLANS = [parse_plan(text) for text in _read_files(files(__package__))]
+CLUSTER_PLANS = {plan.package: plan for plan in map(_parse_cluster_plan, _read_files(files(__package__) / "clustered"))}
+CLUSTER_FILES_FOLDER = "/etc/service-cluster"
+
+DATA_IN_VAR = {"core/crate": "var/data", "core/dex": "var", "core/rabbitmq": "var/db"}
+"""The public plans that do not use their data folder, each with the folder of the service that has its data."""
 
 RUN_HOOKS_WITHOUT_EXEC = frozenset({"core/mariadb", "core/mysql", "core/openvpn", "core/polipo", "core/wal-e"})
 """The public plans whose run hook dies of its signal, while the service is still stopping."""

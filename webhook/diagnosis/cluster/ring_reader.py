@@ -32,6 +32,7 @@ from webhook.diagnosis.explain.resources import BY_KIND
 from webhook.diagnosis.queries import collection_path, labeled_namespaces, list_objects, read_namespace, server_time
 from webhook.diagnosis.status import leader_services
 from webhook.diagnosis.status.causes import UnreadyReason
+from webhook.diagnosis.status.clustered import MembersServices
 from webhook.diagnosis.status.examine import build_report, managed_keys, rings_with_unknown_peers
 from webhook.diagnosis.status.failed_creates import failed_create_findings
 from webhook.diagnosis.status.leaders import has_majority_on_one_node
@@ -151,7 +152,9 @@ class RingReader:
         reasons |= self._missing_mounts(objects.pods, now)
         safeguards = {pod.member.uid: pod.safeguards for pod in objects.pods if pod.safeguards}
         evidence = Evidence(reasons, logs, safeguards, now=now, probe_failures=self._probe_failures(quoted))
-        evidence = replace(evidence, bound_services=self._bound_services(pods))
+        evidence = replace(
+            evidence, bound_services=self._bound_services(pods), members_services=self._members_services(objects.pods)
+        )
         configured = [pod for pod in pods if sources(pod) and not pod.terminating_or_finished]
         strategies = self._update_strategies(configured)
         versions = self._config_versions([*configured, *successors(configured, strategies)])
@@ -162,7 +165,7 @@ class RingReader:
         )
         if has_majority_on_one_node(pods):
             evidence = replace(evidence, nodes=self._cached("nodes", self._list_nodes, None))
-        if not any(map(evidence.may_keep_data, pods)):
+        if not any(map(evidence.needs_budget, pods)):
             return evidence
         return replace(evidence, budgets=self._cached("budgets", self._list_budgets, None))
 
@@ -221,6 +224,16 @@ class RingReader:
             target: self._cached(("service", target), partial(self._read_bound_service, *target), None, on_status)
             for target in targets[:_MAX_BOUND_SERVICES]
         }
+
+    def _members_services(self, pods: Iterable[ObservedPod]) -> MembersServices:
+        def read(namespace: str, name: str) -> Object | None:
+            return self.client.get(path_to("/api/v1/namespaces", namespace, "services", name))
+
+        named = {(pod.namespace, guards.clustering.members_service) for pod, _, guards in pods if guards}
+        keys = sorted((namespace, name) for namespace, name in named if name)[:_MAX_BOUND_SERVICES]
+        on_status: dict[int, Object | None] = {404: {}, 403: None}
+        found = {key: self._cached(("members", key), partial(read, *key), None, on_status) for key in keys}
+        return {key: raw for key, raw in found.items() if raw is not None}
 
     def _read_bound_service(self, namespace: str, name: str) -> BindTarget | None:
         found = bound_service(self.client.get(path_to("/api/v1/namespaces", namespace, "services", name)))

@@ -24,6 +24,7 @@ def injected_parts(pod: Pod, container: str) -> Lines:
     volumes = {v["name"]: v for v in sequence(mapping(pod, "spec"), "volumes")}
     labels, before = (mapping(mapping(p, "metadata"), "labels") for p in (pod, original))
     probes = {name: name + "Probe" for name in ("readiness", "startup", "liveness")}
+    searches = _added_items(mapping(pod["spec"], "dnsConfig"), mapping(original["spec"], "dnsConfig"), "searches")
     return {
         "args": _added_items(new, old, "args"),
         "env": [_describe_variable(v) for v in _added_items(new, old, "env")],
@@ -40,7 +41,7 @@ def injected_parts(pod: Pod, container: str) -> Lines:
         "init container": [
             f"{c['name']} ({c['image']})" for c in _added_items(pod["spec"], original["spec"], "initContainers")
         ],
-        "pod": _describe_fs_group(pod, original),
+        "pod": [*_describe_fs_group(pod, original), *(f"DNS search domain {domain}" for domain in searches)],
         "labels": [f"{key}={value}" for key, value in labels.items() if key not in before],
     }
 

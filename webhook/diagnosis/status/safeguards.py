@@ -8,6 +8,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from webhook.admission.clustered import Clustering, read_clustering
 from webhook.admission.protection import Protection, asks_supervisor, read_protection
 from webhook.common.names.keys import LAUNCH_SCRIPT
 from webhook.common.objects.raw import annotations_of, containers_of, mapping, sequence, string
@@ -33,6 +34,7 @@ class Safeguards:
 
     protection: Protection
     image: ImageAdvice = field(default_factory=ImageAdvice, kw_only=True)
+    clustering: Clustering = field(default_factory=Clustering, kw_only=True)
     has_own_probe: bool = False
     """Whether a readiness or startup probe of the user's checks the service itself, instead of its Supervisor."""
 
@@ -98,9 +100,11 @@ def read_safeguards(pod: Mapping[str, Any], ring_pod: RingPod) -> Safeguards | N
     _, stop_seconds = shutdown.sleep_and_timeout(mapping(mapping(container, "lifecycle"), "preStop")) or (0, 0)
     words = [*sequence(container, "command"), *sequence(container, "args")]
     words += ["--listen-http", string(mapping(env, "HAB_LISTEN_HTTP"), "value")]
+    protection = read_protection(pod, injection)
     return Safeguards(
         container=injection.container,
-        protection=read_protection(pod, injection),
+        protection=protection,
+        clustering=read_clustering(pod, container, injection, protection),
         image=read_image_advice(pod, container, injection),
         has_own_probe=any(not asks_supervisor(mapping(container, name), service) for name in own_probes),
         optional_ports=None if ports is None or required else tuple(ports),

@@ -14,6 +14,7 @@ from webhook.common.objects.selectors import Selector
 from webhook.common.objects.volumes import data_folder
 from webhook.common.text import join_names
 from webhook.diagnosis.status.causes import UnreadyReason
+from webhook.diagnosis.status.clustered import MembersServices, pods_by_problem
 from webhook.diagnosis.status.refusals import RefusedWrite
 from webhook.diagnosis.status.replication import describe_risk, has_health_hook
 from webhook.diagnosis.status.safeguards import Safeguards
@@ -77,6 +78,7 @@ class Evidence:
     bound_services: Mapping[tuple[str, str], BindTarget | None] = field(default_factory=dict)
     """The Services that binds name, by namespace and name. One that could not be read is None."""
 
+    members_services: MembersServices = field(default_factory=dict)
     config_versions: Versions = field(default_factory=dict)
     missing_secrets: frozenset[tuple[str, str]] = frozenset()
     """The namespace and name of each of `Safeguards.required_secrets` that is known not to exist."""
@@ -98,6 +100,12 @@ class Evidence:
     def may_keep_data(self, pod: RingPod) -> bool:
         """Return whether a pod is a member of a leader group that is not declared as stateless."""
         return pod.uid in self.safeguards and self.safeguards[pod.uid].protection.is_leader_group_with_data
+
+    def needs_budget(self, pod: RingPod) -> bool:
+        """Return whether a pod is such a member, or one of a service that clusters itself."""
+        guards = self.safeguards.get(pod.uid)
+        is_clustered = guards and guards.clustering.members_service and not guards.protection.stateless
+        return bool(is_clustered) or self.may_keep_data(pod)
 
 
 def workload_names(pods: Iterable[RingPod]) -> list[str]:
@@ -156,7 +164,8 @@ class ServiceExaminer:
             yield from self._check_claims(group, pods)
             yield from self._check_workloads(group, stateful)
             yield from self._check_owners(group, stateful)
-            yield from self._check_budgets(group, stateful)
+            yield from self._check_budgets(group, [pod for pod in pods if self._evidence.needs_budget(pod)])
+            yield from self._check_clusters(pods)
 
     def _crashing_pods(self, pods: Sequence[RingPod], reported: CrashingPods | None) -> list[RingPod]:
         """Return the pods of a group that are in a crash loop, according to the controller or to their logs.
@@ -311,6 +320,11 @@ class ServiceExaminer:
         if names := workload_names(unknown):
             message = f"the data of {group} is not protected from an edit that replaces {join_names(names)}"
             yield self._finding(RingCode.UNKNOWN_OWNER, unknown, message)
+
+    def _check_clusters(self, pods: Sequence[RingPod]) -> Iterator[Finding]:
+        problems = pods_by_problem(pods, self._evidence.safeguards, self._evidence.members_services)
+        for (code, message), affected in problems.items():
+            yield self._finding(code, affected, message)
 
     def _check_budgets(self, group: str, pods: Sequence[RingPod]) -> Iterator[Finding]:
         """Yield a note unless the group has one pod, which no budget can protect without blocking every drain."""

@@ -292,6 +292,17 @@ class Options:
         since="0.7",
         off_value="false",
     )
+    resolve_members: str = option(
+        kinds.choice("true", "false"),
+        "true: the pods of a StatefulSet can resolve each other's `sys.hostname`. Its `serviceName` must be a headless "
+        "Service with `publishNotReadyAddresses`.",
+        becomes="dnsConfig.searches",
+        example="true",
+        default="false",
+        scope=POD_OR_POLICY,
+        since="0.7",
+        off_value="false",
+    )
     gossip_port: int = option(
         kinds.PORT,
         "The port for gossip, in UDP and TCP. With `discovery: services`, the Supervisor listens on the next one.",

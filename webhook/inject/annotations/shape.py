@@ -87,6 +87,7 @@ _TEMPLATE = ObjectOf(
                 "volumes": ListOf(ObjectOf({"name": str}, frozenset({"name"}))),
                 "securityContext": _SECURITY_CONTEXT,
                 "hostNetwork": bool,
+                "dnsConfig": ObjectOf({"searches": ListOf(str)}),
                 "terminationGracePeriodSeconds": int,
                 "restartPolicy": str,
             }

@@ -3,7 +3,8 @@
 `flags` turns the user's flags into the `WorkloadOptions` of `model`, and `existing` describes what already runs. Start
 reading at `generate`, which calls these steps:
 
-1. `defaults` adds what a public plan needs and what the running workload has, with `settings` and `passwords`.
+1. `defaults` adds what a public plan needs and what the running workload has, with `settings`, `passwords`,
+   `clustered`, and `var_folder`.
 2. `manifest`, `pod_annotations` and `mounts` render the YAML.
 3. `own_edits` adds what the user has put into the running workload, which `workload_fields` splits up.
 

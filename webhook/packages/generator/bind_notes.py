@@ -26,7 +26,7 @@ def bind_notes(description: Description, workload: WorkloadOptions) -> Iterator[
         )
     yield from _export_notes(description, workload)
     yield from _rollout_note(description, workload)
-    if hook := description.hook_with_own_members:
+    if (hook := description.hook_with_own_members) and not workload.is_known_cluster:
         yield (
             f"{hook} of the package lists svc.members, so all pods restart the service at once whenever one of them is "
             f"added or replaced: move that list into a file in config, and add a reconfigure hook ({_BINDS_PAGE})"
@@ -35,6 +35,8 @@ def bind_notes(description: Description, workload: WorkloadOptions) -> Iterator[
 
 def discovery_notes(description: Description, workload: WorkloadOptions, running: StoredWorkload) -> Iterator[str]:
     """Yield a note if the service needs the other members of its group, and a default could take them away."""
+    if workload.cluster:  # Its manifest sets the discovery.
+        return
     stays_member = workload.leader or not all(map(ServiceBind.parse, workload.binds))
     if description.template_with_own_members and not stays_member and running.option("discovery") in ("", "services"):
         yield escape_controls(

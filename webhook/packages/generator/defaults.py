@@ -24,9 +24,10 @@ import rtoml
 
 from webhook.common.names.keys import PREFIX
 from webhook.common.objects.raw import mapping, sequence, string
-from webhook.common.plans.catalog import RUN_HOOKS_WITHOUT_EXEC, LeaderSetup
+from webhook.common.plans.catalog import RUN_HOOKS_WITHOUT_EXEC, Setup
 from webhook.common.runtime.errors import CommandError
 from webhook.inject.annotations.config_from_env import setting_keys
+from webhook.packages.generator.clustered import check_shape, shape_annotations, with_members
 from webhook.packages.generator.existing import Existing, StoredWorkload
 from webhook.packages.generator.manifest import is_printed_probe
 from webhook.packages.generator.model import FROM_VARIABLE, WorkloadOptions, bind_names, named_ports
@@ -34,11 +35,12 @@ from webhook.packages.generator.mounts import HOOKS_FOLDER, SHARED_MEMORY_FOLDER
 from webhook.packages.generator.passwords import with_passwords
 from webhook.packages.generator.setting_paths import Settings, split_path
 from webhook.packages.generator.settings import check_data_format, with_settings
+from webhook.packages.generator.var_folder import keeps_var
 from webhook.packages.hooks import hook_files
 from webhook.packages.images.habitat.description import DEFAULT_SHUTDOWN_SECONDS, Description, referenced_settings
 
 
-def with_hooks_of(setup: LeaderSetup, description: Description) -> Description:
+def with_hooks_of(setup: Setup, description: Description) -> Description:
     """Return the description of a package in which the files of a setup, if it has any, replace those of the plan."""
     if not (files := hook_files(setup.hooks)):
         return description
@@ -62,9 +64,10 @@ def complete(
 ) -> tuple[Description, WorkloadOptions]:
     """Return the package as the pods will see it, and the workload to print. Raises CommandError if it is harmful."""
     running = existing.workload
+    check_shape(flags, running)
     _check_replaceable(flags, running)
     workload = replace(flags, replicas=_replicas(flags, running), binds=_binds(description, flags, running))
-    workload = _with_hooks(workload, running)
+    workload = _with_hooks(with_members(workload, running), running)
     if str(description.package) in RUN_HOOKS_WITHOUT_EXEC:  # Builder's metadata does not show the hook.
         description = replace(description, outlives_run_hook=True)
     description = with_hooks_of(workload.setup, description)
@@ -78,11 +81,12 @@ def complete(
         has_own_probe=has_own_probe,
         plan_annotations={
             name: running.option(name.removeprefix(PREFIX)) or value
-            for name, value in workload.setup.annotations.items()
+            for name, value in shape_annotations(description, workload, running).items()
         },
         resources=_resources(workload, existing),
         gateway_auth=_gateway_auth(workload, existing),
-        shutdown_timeout=_shutdown_timeout(description, existing),
+        shutdown_timeout=_shutdown_timeout(description, workload, existing),
+        keeps_var=keeps_var(description, workload, existing),
     )
 
 
@@ -93,7 +97,7 @@ def _check_replaceable(flags: WorkloadOptions, running: StoredWorkload) -> None:
             f"{flags.name} exists, but has no container of that name, so the manifest cannot keep its settings and "
             f"volumes. Rename its container to {flags.name}, or create another workload with --name"
         )
-    if running.kind == "StatefulSet" and not flags.storage:
+    if running.kind == "StatefulSet" and not flags.has_claims:
         raise CommandError(
             f"{flags.name} runs as a StatefulSet, and the manifest would add a Deployment without volumes to its "
             "Service. Add --storage with the size of its volumes, or delete the StatefulSet first"
@@ -154,7 +158,7 @@ def _with_hooks(workload: WorkloadOptions, running: StoredWorkload) -> WorkloadO
     )
 
 
-def _shutdown_timeout(description: Description, existing: Existing) -> int | None:
+def _shutdown_timeout(description: Description, workload: WorkloadOptions, existing: Existing) -> int | None:
     """Never shorten the time that the user has given the service with a grace period alone.
 
     The launcher waits only for the run hook itself, so a child gets its time only from the script that a timeout adds.
@@ -163,16 +167,17 @@ def _shutdown_timeout(description: Description, existing: Existing) -> int | Non
     has_own_time = running.has_long_grace_period and not running.option("shutdown-timeout")
     may_add = existing.is_new or running.option("shutdown-timeout") == str(DEFAULT_SHUTDOWN_SECONDS)
     for_child = DEFAULT_SHUTDOWN_SECONDS if description.outlives_run_hook and may_add else None
-    return None if has_own_time else description.shutdown_timeout or for_child
+    for_cluster = workload.cluster.shutdown_timeout if workload.cluster else None
+    return None if has_own_time else for_cluster or description.shutdown_timeout or for_child
 
 
 def _resources(workload: WorkloadOptions, existing: Existing) -> Mapping[str, Any]:
     """Request resources only for a new group: a pod that is bound to the node of its volume might no longer fit."""
-    if workload.plan is None:
+    if not (workload.plan or workload.requests):
         return {}  # `own_edits` keeps those of a running workload.
     if (limited := existing.limited_resources) is None:
         return mapping(existing.workload.container, "resources")
-    requests = {name: amount for name, amount in workload.plan.requests.items() if name not in limited}
+    requests = {name: amount for name, amount in workload.requests.items() if name not in limited}
     return {"requests": requests} if requests else {}
 
 
@@ -182,6 +187,7 @@ def _gateway_auth(workload: WorkloadOptions, existing: Existing) -> str:
     is_outside_of_our_rings = running.option("peer") or running.option("discovery") in ("external", "none")
     if running.option("gateway-auth") or running.option("gateway-auth-secret") or is_outside_of_our_rings:
         return running.option("gateway-auth")
-    if workload.restricted and existing.is_new:
+    is_new = existing.is_new or (workload.cluster and not running)  # No release has printed a cluster without this.
+    if workload.restricted and is_new:
         return "managed"
-    return "managed" if workload.needs_closed_gateway and (existing.is_new or workload.own_secret) else ""
+    return "managed" if workload.needs_closed_gateway and (is_new or workload.own_secret) else ""

@@ -14,6 +14,7 @@ from webhook.inject import uninject
 from webhook.inject.lifecycle import DEFAULT_GRACE_SECONDS
 
 USER_TOML = "user.toml"
+SIZE_VARIABLE, MEMBERS_VARIABLE = "CLUSTER_SIZE", "CLUSTER_MEMBERS"
 _LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 
 
@@ -35,6 +36,24 @@ class StoredWorkload:
     def is_leader_group(self) -> bool:
         """Whether its pods elect a leader."""
         return self.option("topology") == "leader"
+
+    @property
+    def is_clustered(self) -> bool:
+        """Whether it has the shape that --clustered prints."""
+        return self.option("resolve-members") == "true" and bool(self.variable(MEMBERS_VARIABLE))
+
+    @property
+    def has_setup(self) -> bool:
+        """Whether it has a shape to which a known plan adds settings and passwords."""
+        return self.is_leader_group or self.is_clustered
+
+    @property
+    def storage(self) -> str:
+        """The size of the claims that `new` has printed, or "" if it is not known."""
+        for claim in sequence(mapping(self.raw, "spec"), "volumeClaimTemplates"):
+            if string(mapping(claim, "metadata"), "name") == "data":
+                return string(mapping(mapping(mapping(claim, "spec"), "resources"), "requests"), "storage")
+        return ""
 
     @property
     def has_long_grace_period(self) -> bool:

@@ -7,6 +7,7 @@ from typing import Any
 
 import rtoml
 
+from webhook.common.plans.catalog import CLUSTER_PLANS, ClusterPlan
 from webhook.common.text import list_names, quote_value
 from webhook.inject.annotations.kinds import CONFIG
 from webhook.packages.generator.model import (
@@ -19,8 +20,10 @@ from webhook.packages.generator.model import (
 from webhook.packages.images.habitat.description import Description
 from webhook.packages.images.naming import image_name, is_complete_image, validate_image_name
 
-_LEADER_GROUP_REPLICAS = 3
-"""The default size of a leader group. A group of three keeps its majority when one member fails."""
+MAJORITY_REPLICAS = 3
+"""The default size of a leader group or a cluster. A group of three keeps its majority when one member fails."""
+
+_MAX_CLUSTER_SIZE = 1000
 
 _SERVICE_NAME = re.compile(r"[a-z](?:[-a-z0-9]{0,61}[a-z0-9])?")
 _SIZE = re.compile(r"(?=[0-9.]*[1-9])[0-9]+(?:\.[0-9]+)?(?:[KMGTPE]i|[kMGTPE])")
@@ -69,25 +72,40 @@ def workload_options(
     image: str,
     repository: str,
     topology: str,
+    clustered: bool,
     replicas: int | None,
     **other_flags: Any,
 ) -> WorkloadOptions:
     """Validate the flags against the package, and fill in their defaults. Raises FlagError."""
     leader = topology == "leader"
+    has_claims = clustered or other_flags["storage"]
+    if clustered and leader:
+        raise FlagError(
+            "a service that clusters itself elects its own leader. Remove --topology leader or --clustered."
+        )
+    if clustered and (replicas or 0) > _MAX_CLUSTER_SIZE:
+        raise FlagError(
+            f"--clustered lists each member in a variable; allowed: at most {_MAX_CLUSTER_SIZE} --replicas."
+        )
+    if other_flags["keeps_var"] and not has_claims:
+        raise FlagError("--keep-var needs a volume. Add --storage SIZE.")
     name = name or default_name(description.package.name)
     try:
         check_name(leader_service_name(name) if leader else name)
     except ValueError as error:
         raise FlagError(f"{error}. Choose another --name.") from None
-    if other_flags["storage"] and len(name) > _MAX_STATEFUL_SET_NAME_LENGTH:
+    if has_claims and len(name) > _MAX_STATEFUL_SET_NAME_LENGTH:
         raise FlagError(
             f"{quote_value(name)} is too long for a StatefulSet; allowed: at most {_MAX_STATEFUL_SET_NAME_LENGTH} "
             "characters. Choose another --name."
         )
     _check_binds(description, other_flags["binds"])
-    count = (_LEADER_GROUP_REPLICAS if leader else 1) if replicas is None else replicas
+    count = (MAJORITY_REPLICAS if leader or clustered else 1) if replicas is None else replicas
     image = _resolve_image(description, image, repository)
-    return WorkloadOptions(name, image, count, has_default_replicas=replicas is None, leader=leader, **other_flags)
+    cluster = CLUSTER_PLANS.get(description.plan_name, ClusterPlan()) if clustered else None
+    return WorkloadOptions(
+        name, image, count, has_default_replicas=replicas is None, leader=leader, cluster=cluster, **other_flags
+    )
 
 
 def _check_binds(description: Description, binds: tuple[str, ...]) -> None:

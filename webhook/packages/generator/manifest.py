@@ -25,7 +25,7 @@ from webhook.packages.generator.model import (
     leader_service_name,
     named_ports,
 )
-from webhook.packages.generator.mounts import config_map_key, plan_mounts
+from webhook.packages.generator.mounts import config_map_key, mount_lines
 from webhook.packages.generator.notes import data_warning
 from webhook.packages.generator.pod_annotations import MAX_COMMENT_WIDTH, annotation_lines
 from webhook.packages.generator.settings import LAST_CONFIG_FLAGS
@@ -56,10 +56,16 @@ def render_manifest(description: Description, workload: WorkloadOptions) -> str:
         if workload.leader:
             parts.append(_service(workload, ports, leader_service_name(workload.name), role="leader"))
             parts.append(_service(workload, ports, followers_service_name(workload.name), role="follower"))
-    if workload.leader:
+    if workload.cluster:
+        parts.append(_members_service(workload, ports))
+    if workload.needs_majority:
         parts.append(_disruption_budget(workload))
+    if workload.cluster and workload.cluster.files:
+        comment = "The package's own hooks read these files."
+        parts.append(_config_map(workload, workload.cluster_files_name, comment, workload.cluster.files))
     if workload.setup.hooks and not workload.own_hooks_volume:
-        parts.append(_hooks_config_map(workload))
+        comment = "These files replace the hooks and the configuration of the package. The name changes with them."
+        parts.append(_config_map(workload, workload.hooks_name, comment, hook_files(workload.setup.hooks)))
     return "---\n".join("\n".join(part) + "\n" for part in parts)
 
 
@@ -92,7 +98,7 @@ def _workload_lines(description: Description, workload: WorkloadOptions, ports: 
     yield from _grace_period(workload)
     if description.target in _NODE_ARCHITECTURES:
         yield f"      nodeSelector: {{kubernetes.io/arch: {_NODE_ARCHITECTURES[description.target]}}}"
-    if workload.leader:
+    if workload.needs_majority:
         yield from _topology_spread(workload)
     yield from _pod_security(description, workload, ports)
     if workload.storage and workload.plan and workload.plan.needs_empty_volume:
@@ -104,11 +110,11 @@ def _workload_lines(description: Description, workload: WorkloadOptions, ports: 
     yield f"          image: {render_scalar(workload.image)}"
     yield from _container_ports(ports)
     yield from _resources(workload)
-    yield from _password_variables(workload)
+    yield from _variables(workload)
     if workload.ready_command:
         yield from _readiness_probe(workload.ready_command)
     yield from _container_security(workload)
-    yield from plan_mounts(workload)
+    yield from mount_lines(description, workload)
     if workload.storage:
         yield "  volumeClaimTemplates:"
         yield "    - apiVersion: v1"  # The API server adds both fields, and Argo CD would see a difference.
@@ -155,9 +161,9 @@ def _resources(workload: WorkloadOptions) -> Iterator[str]:
     if workload.resources:
         yield f"          resources:  # {reason}"
         yield from (f"            {flow_entry(key, value)}" for key, value in workload.resources.items())
-    elif workload.plan and workload.plan.requests:
+    elif workload.requests:
         yield f"          # resources:  # {reason}"
-        yield f"          #   {flow_entry('requests', workload.plan.requests)}"
+        yield f"          #   {flow_entry('requests', workload.requests)}"
 
 
 def _container_security(workload: WorkloadOptions) -> Iterator[str]:
@@ -167,21 +173,26 @@ def _container_security(workload: WorkloadOptions) -> Iterator[str]:
         yield "            capabilities: {drop: [ALL]}"
 
 
-def _password_variables(workload: WorkloadOptions) -> Iterator[str]:
+def _variables(workload: WorkloadOptions) -> Iterator[str]:
     passwords = [password for password in workload.passwords if password.variable]
-    if passwords:
+    if passwords or workload.variables:
         yield "          env:"
+    for name, value in workload.variables.items():
+        yield f"            - name: {name}"
+        yield f"              value: {render_scalar(value)}"
     for password in passwords:
         yield f"            - name: {password.variable}"
         yield "              valueFrom:"
         reference: dict[str, object] = {"name": workload.passwords[password], "key": password.key}
-        if workload.own_secret or reference["name"] != workload.generated_secret_name:
+        if password.settings and (workload.own_secret or reference["name"] != workload.generated_secret_name):
             reference["optional"] = True  # The service itself needs only user.toml.
         yield f"                {flow_entry('secretKeyRef', reference)}"
 
 
 def _secret(workload: WorkloadOptions) -> Iterator[str]:
-    if USER_TOML in workload.secret_values:
+    if workload.cluster:
+        yield "# Keep this Secret out of Git. The service stores these values at its first start, so do not edit them."
+    elif USER_TOML in workload.secret_values:
         yield "# Keep this Secret out of Git. user.toml is for the service, and the other keys are for clients."
     else:
         yield "# Keep this Secret out of Git. If you change a password here, the service follows."
@@ -191,17 +202,15 @@ def _secret(workload: WorkloadOptions) -> Iterator[str]:
     yield from entry_lines("stringData", dict(workload.secret_values), 0)
 
 
-def _hooks_config_map(workload: WorkloadOptions) -> Iterator[str]:
-    yield "# These files replace the hooks and the configuration of the package. The name changes with them."
+def _config_map(workload: WorkloadOptions, name: str, comment: str, files: Mapping[str, str]) -> Iterator[str]:
+    yield f"# {comment}"
     yield "apiVersion: v1"
     yield "kind: ConfigMap"
-    yield from _metadata(workload, workload.hooks_name)
+    yield from _metadata(workload, name)
     yield f"  labels: {{app: {render_scalar(workload.name)}}}"
     yield "  annotations:"
     yield _FLUX_MARKER
-    yield from entry_lines(
-        "data", {config_map_key(path): text for path, text in hook_files(workload.setup.hooks).items()}, 0
-    )
+    yield from entry_lines("data", {config_map_key(path): text for path, text in files.items()}, 0)
 
 
 def _pod_security(description: Description, workload: WorkloadOptions, ports: Sequence[NamedPort]) -> Iterator[str]:
@@ -245,7 +254,7 @@ def _port_entry(port: NamedPort, field: str) -> str:
 def _rollout_settings(workload: WorkloadOptions) -> Iterator[str]:
     yield "  minReadySeconds: 10  # a release that crashes soon after its start stops the rollout"
     if workload.storage:
-        yield f"  serviceName: {render_scalar(workload.name)}"
+        yield f"  serviceName: {render_scalar(workload.governing_service_name)}"
         yield "  podManagementPolicy: Parallel  # no pod waits for another one to be Ready before it starts"
     elif workload.leader:
         yield "  strategy:"
@@ -324,6 +333,20 @@ def _service(workload: WorkloadOptions, ports: Sequence[NamedPort], name: str, *
     yield "spec:"
     yield f"  selector: {{{selector}}}"
     yield "  ports:"
+    yield from (f"    - {_port_entry(port, 'port')}" for port in ports)
+
+
+def _members_service(workload: WorkloadOptions, ports: Sequence[NamedPort]) -> Iterator[str]:
+    yield "# Gives each pod a name in DNS. It is not for clients."
+    yield "apiVersion: v1"
+    yield "kind: Service"
+    yield from _metadata(workload, workload.governing_service_name)
+    yield "spec:"
+    yield "  clusterIP: None"
+    yield "  publishNotReadyAddresses: true  # the members have to find each other before they can be Ready"
+    yield f"  selector: {{app: {render_scalar(workload.name)}}}"
+    if ports:
+        yield "  ports:"
     yield from (f"    - {_port_entry(port, 'port')}" for port in ports)
 
 

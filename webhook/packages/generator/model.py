@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from webhook.common.names.keys import CHECKS_REPLICATION
-from webhook.common.plans.catalog import DurableFormat, LeaderSetup, Password, Plan, Setting
+from webhook.common.plans.catalog import ClusterPlan, DurableFormat, Password, Plan, Setting, Setup
 from webhook.packages.generator.setting_paths import SettingPath, Settings, nest, parse_settings, split_path
 from webhook.packages.hooks import hook_files
 from webhook.packages.images.habitat.description import Description
@@ -41,6 +41,8 @@ class WorkloadOptions:
     """The namespace to write into the manifest, or "" to let kubectl choose it."""
     leader: bool = False
     """Whether the group has the leader topology."""
+    cluster: ClusterPlan | None = None
+    """What the members need, if the service clusters itself."""
     group: str = ""
     """The service group, or "" for the default."""
     license: bool = False
@@ -55,6 +57,8 @@ class WorkloadOptions:
     """Whether the package keeps its hooks, even if we have others for it."""
     storage: str = ""
     """The size of each pod's volume, or "" for a Deployment without volumes."""
+    keeps_var: bool = False
+    """Whether that volume also has the service's folder var."""
     ready_command: str = ""
     source: str = ""
     """The path of a local build, quoted for a shell, or "" if the package was given by its identifier."""
@@ -79,6 +83,8 @@ class WorkloadOptions:
     """The name of the Secret from which the pods read each password."""
     secret_values: Mapping[str, str] = field(default_factory=dict)
     """The content of the Secret in the manifest, or {} if the manifest has none."""
+    variables: Mapping[str, str] = field(default_factory=dict)
+    """The variables of the container, except for passwords."""
     gateway_auth: str = ""
     shutdown_timeout: int | None = None
     """The seconds to stop that the package asks for, unless the running workload has its own time."""
@@ -94,9 +100,47 @@ class WorkloadOptions:
     """The volumes of the running workload that mount the Secrets in `passwords`."""
 
     @property
+    def has_claims(self) -> bool:
+        """Whether the workload is a StatefulSet. The volumes of a cluster have a default size."""
+        return bool(self.storage or self.cluster)
+
+    @property
+    def is_known_cluster(self) -> bool:
+        """Whether the catalog has the settings with which this service forms its cluster."""
+        return bool(self.cluster and self.cluster.package)
+
+    @property
+    def needs_majority(self) -> bool:
+        """Whether the pods must not fail or be evicted together."""
+        return bool(self.leader or self.cluster)
+
+    @property
+    def governing_service_name(self) -> str:
+        """The `serviceName` of the StatefulSet."""
+        return f"{self.name}-members" if self.cluster else self.name
+
+    @property
+    def cluster_files_name(self) -> str:
+        """The name of the ConfigMap with the files of `cluster`."""
+        return f"{self.name}-cluster"
+
+    @property
+    def requests(self) -> Mapping[str, str]:
+        """The resources that a small instance is known to need."""
+        known = self.plan or self.cluster
+        return known.requests if known else {}
+
+    @property
+    def password_settings(self) -> Sequence[str]:
+        """The settings that are known to have a password under the package's own hooks."""
+        if self.plan:
+            return self.plan.password_settings
+        return [path for password in self.setup.passwords for path in password.settings]
+
+    @property
     def has_state(self) -> bool:
         """Whether a running workload of this name can have data or generated passwords."""
-        return bool(self.storage) or (self.leader and self.plan is not None)
+        return self.has_claims or (self.leader and self.plan is not None)
 
     @property
     def secret_name(self) -> str:
@@ -127,7 +171,7 @@ class WorkloadOptions:
     @property
     def needs_closed_gateway(self) -> bool:
         """Whether the configuration, which the Supervisor's gateway shows, has a password."""
-        settings, paths = self.own_settings, self.plan.password_settings if self.plan else ()
+        settings, paths = self.own_settings, self.password_settings
         return bool(self.config_secret) or any(settings.get(split_path(path)) for path in paths)
 
     @property
@@ -136,8 +180,10 @@ class WorkloadOptions:
         return self.plan.durable_format if self.plan else None
 
     @property
-    def setup(self) -> LeaderSetup:
+    def setup(self) -> Setup:
         """What the plan adds to this workload."""
+        if self.cluster:
+            return self.cluster.setup
         return setup_of(self.plan, leader=self.leader, package_hooks=self.package_hooks)
 
     @property
@@ -166,9 +212,9 @@ class NamedPort:
     is_disabled: bool
 
 
-def setup_of(plan: Plan | None, *, leader: bool, package_hooks: bool) -> LeaderSetup:
+def setup_of(plan: Plan | None, *, leader: bool, package_hooks: bool) -> Setup:
     """Return what a plan adds to a workload. Without our hooks, their settings and passwords mean nothing."""
-    return plan.leader if plan and leader and not (package_hooks and plan.leader.hooks) else LeaderSetup()
+    return plan.leader if plan and leader and not (package_hooks and plan.leader.hooks) else Setup()
 
 
 def default_name(package: str) -> str:

@@ -1,4 +1,4 @@
-"""Render the volumes through which a known plan gets our hooks, their passwords, and shared memory."""
+"""Render the volumes and mounts: our hooks with their passwords and shared memory, a cluster's files, and var."""
 
 from __future__ import annotations
 
@@ -6,8 +6,11 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from webhook.common.manifests.write import flow_text
+from webhook.common.plans.catalog import CLUSTER_FILES_FOLDER
 from webhook.packages.generator.model import WorkloadOptions
+from webhook.packages.generator.var_folder import var_mount
 from webhook.packages.hooks import hook_files
+from webhook.packages.images.habitat.description import Description
 
 HOOKS_FOLDER = "/etc/service-hooks"
 SHARED_MEMORY_FOLDER = "/dev/shm"  # noqa: S108 - this is a path in the pod
@@ -19,10 +22,33 @@ def config_map_key(path: str) -> str:
     return path.replace("/", ".")
 
 
-def plan_mounts(workload: WorkloadOptions) -> Iterator[str]:
+def mount_lines(description: Description, workload: WorkloadOptions) -> Iterator[str]:
     """Yield the last fields of the container, and then the volumes of the pod."""
+    volumes = _volumes_by_folder(workload)
+    if workload.setup.hooks:
+        reason = "the Supervisor uses these hooks instead of the package's"
+        yield f"          args: [--config-from={HOOKS_FOLDER}]  # {reason}"
+    if volumes or workload.keeps_var:
+        yield "          volumeMounts:"
+    if workload.keeps_var:
+        yield f"            - {flow_text(var_mount(description))}  # the volume also keeps this folder"
+    for folder, volume in volumes.items():
+        access = {} if folder == SHARED_MEMORY_FOLDER else {"readOnly": True}
+        yield f"            - {flow_text({'name': volume['name'], 'mountPath': folder, **access})}"
+    if volumes:
+        yield "      volumes:"
+    for folder, volume in volumes.items():
+        if folder == HOOKS_FOLDER and not workload.own_hooks_volume:
+            yield from _hooks_volume(workload)
+        else:
+            yield f"        - {flow_text(volume)}"
+
+
+def _volumes_by_folder(workload: WorkloadOptions) -> Mapping[str, Mapping[str, Any]]:
+    if workload.cluster and workload.cluster.files:
+        return {CLUSTER_FILES_FOLDER: {"name": "cluster", "configMap": {"name": workload.cluster_files_name}}}
     if not workload.setup.hooks:
-        return
+        return {}
     volumes: dict[str, Mapping[str, Any]] = {HOOKS_FOLDER: workload.own_hooks_volume or {"name": "hooks"}}
     for password, secret in workload.passwords.items():
         if password.folder:
@@ -30,17 +56,7 @@ def plan_mounts(workload: WorkloadOptions) -> Iterator[str]:
             volumes[password.folder] = workload.password_volumes.get(password, default)
     if workload.shared_memory_volume:
         volumes[SHARED_MEMORY_FOLDER] = workload.shared_memory_volume
-    yield f"          args: [--config-from={HOOKS_FOLDER}]  # the Supervisor uses these hooks instead of the package's"
-    yield "          volumeMounts:"
-    for folder, volume in volumes.items():
-        access = {} if folder == SHARED_MEMORY_FOLDER else {"readOnly": True}
-        yield f"            - {flow_text({'name': volume['name'], 'mountPath': folder, **access})}"
-    yield "      volumes:"
-    for folder, volume in volumes.items():
-        if folder == HOOKS_FOLDER and not workload.own_hooks_volume:
-            yield from _hooks_volume(workload)
-        else:
-            yield f"        - {flow_text(volume)}"
+    return volumes
 
 
 def _hooks_volume(workload: WorkloadOptions) -> Iterator[str]:

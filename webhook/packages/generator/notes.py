@@ -5,13 +5,16 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from webhook.common.findings.links import DOCS_URL
+from webhook.common.plans.catalog import DATA_IN_VAR
 from webhook.common.text import list_names
 from webhook.packages.generator.bind_notes import bind_notes, discovery_notes
+from webhook.packages.generator.clustered import cluster_notes
 from webhook.packages.generator.existing import USER_TOML, Existing
 from webhook.packages.generator.model import WorkloadOptions, has_unknown_port_setting
 from webhook.packages.generator.setting_notes import setting_notes
 from webhook.packages.generator.setting_paths import config_flag, flatten, split_path
 from webhook.packages.generator.supervisor import RESTART_DELAY_VERSION
+from webhook.packages.generator.var_folder import var_notes
 from webhook.packages.images.habitat.description import Description
 from webhook.packages.images.habitat.ports import loopback_settings
 
@@ -41,6 +44,8 @@ def remaining_steps(
     """
     if is_offline and not workload.license:
         yield "the pods start only if you accept Chef's license: add --accept-license"
+    yield from cluster_notes(description, workload)
+    yield from var_notes(description, workload, existing)
     yield from bind_notes(description, workload)
     yield from discovery_notes(description, workload, existing.workload)
     yield from _reachability_notes(description, workload)
@@ -66,9 +71,13 @@ def remaining_steps(
     yield from _unknown_group_notes(workload, existing)
     if warning := data_warning(description, workload):
         yield " ".join(warning)
-    elif description.keeps_data and not workload.storage and not workload.leader:
+    elif (
+        (description.keeps_data or description.plan_name in DATA_IN_VAR)
+        and not workload.storage
+        and not workload.leader
+    ):
         yield f"{description.package} keeps data, which is lost when a pod is replaced: add --storage SIZE"
-    if workload.restricted and description.user == "root":
+    if workload.restricted and description.user == "root" and not workload.is_known_cluster:
         yield f"{description.package} runs its service as root, and may not work with --restricted"
 
 
@@ -87,20 +96,20 @@ def _password_notes(description: Description, workload: WorkloadOptions, existin
     if USER_TOML in workload.secret_values and workload.config_secret != name:
         yield f"the manifest has the Secret {name}, so keep it out of Git. The service does not read its {USER_TOML}"
     elif workload.secret_values:
-        keys = list_names([password.key for password in workload.passwords])
+        key = next(iter(workload.passwords)).key
         probe = ", and so may your readiness command" if workload.ready_command != workload.setup.ready_command else ""
         yield (
             f"the manifest has the Secret {name}, so keep it out of Git, or name your own with --secret. Clients need "
-            f"its key {keys}{probe}"
+            f"its key {key}{probe}"
         )
         if stored.error:
             yield f"if that Secret exists already, the manifest replaces its passwords: {stored.error}"
     elif needed := [text for key, text in _required_keys(workload).items() if key not in stored.values]:
         reason = f". It was not checked: {stored.error}" if stored.error else ""
         yield f"the manifest has no Secret. The pods start only if {name} exists, with {' and '.join(needed)}{reason}"
-    if workload.plan and not workload.has_unknown_settings:
+    if (workload.plan or workload.cluster) and not workload.has_unknown_settings:
         defaults, own = flatten(description.config or {}), workload.own_settings
-        paths = {path: split_path(path) for path in workload.plan.password_settings}
+        paths = {path: split_path(path) for path in workload.password_settings}
         if public := [text for text, path in paths.items() if defaults.get(path) and path not in own]:
             yield (
                 f"the package's default for {list_names(public)} is public: set your own in the key {USER_TOML} of a "
@@ -139,7 +148,7 @@ def _unknown_group_notes(workload: WorkloadOptions, existing: Existing) -> Itera
 def _required_keys(workload: WorkloadOptions) -> dict[str, str]:
     """Return a description of each key without which the workload's Secret is incomplete."""
     passwords = [password for password, name in workload.passwords.items() if name == workload.secret_name]
-    keys = {password.key: f"the key {password.key}" for password in passwords if password.folder}
+    keys = {password.key: f"the key {password.key}" for password in passwords if not password.is_in_user_toml}
     if workload.config_secret == workload.secret_name:
         settings = " and ".join(path for password in passwords if not password.folder for path in password.settings)
         keys[USER_TOML] = f"the key {USER_TOML}" + (f", which sets {settings}" if settings else "")

@@ -18,7 +18,7 @@ from webhook.common.names.keys import CONFIG_CHECKSUM, PREFIX
 from webhook.common.objects.raw import mapping
 from webhook.common.runtime.errors import CommandError
 from webhook.common.text import list_names
-from webhook.packages.generator.existing import StoredWorkload
+from webhook.packages.generator.existing import MEMBERS_VARIABLE, SIZE_VARIABLE, StoredWorkload
 from webhook.packages.generator.manifest import is_printed_probe
 from webhook.packages.generator.model import WorkloadOptions, named_ports
 from webhook.packages.generator.mounts import HOOKS_FOLDER
@@ -127,6 +127,8 @@ def _command_fields(
     """Yield the fields that follow a flag or the package, so that the running workload may have an outdated value."""
     container = _container(workload)
     yield _REPLICAS
+    if workload.cluster:
+        yield from ((*container, "env", name) for name in (SIZE_VARIABLE, MEMBERS_VARIABLE))
     yield from map(_option, ("service", "group", "topology", "bind", "config-secret"))
     yield from (path for path in (_option("package"), _option("data-volume")) if path in printed)
     architecture = (*_POD, "nodeSelector", "kubernetes.io/arch")

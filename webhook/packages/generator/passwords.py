@@ -18,8 +18,6 @@ from webhook.packages.generator.setting_paths import Settings, flatten, is_valid
 from webhook.packages.generator.settings import last_flags
 from webhook.packages.images.habitat.description import Description
 
-_PASSWORD_BYTES = 24
-
 
 def with_passwords(description: Description, workload: WorkloadOptions, existing: Existing) -> WorkloadOptions:
     """Return the workload with its references to Secrets and to a ConfigMap, and with the Secret to print."""
@@ -97,8 +95,8 @@ def _reference(password: Password, workload: WorkloadOptions, existing: Existing
         return "" if is_replaced and not has_own_settings else current
     # A group that has needed a password before gets it from another place, which `own_edits` keeps.
     in_variables = workload.env_settings
-    was_needed = running.is_leader_group and is_needed(parse_settings(running.option("config")) | in_variables)
-    has_own_file = not password.folder and (running.option("config-secret") or running.option("config-map"))
+    was_needed = running.has_setup and is_needed(parse_settings(running.option("config")) | in_variables)
+    has_own_file = password.is_in_user_toml and (running.option("config-secret") or running.option("config-map"))
     needs_one = is_needed(parse_settings(workload.config) | in_variables)
     return workload.secret_name if needs_one and not (was_needed or has_own_file) else ""
 
@@ -114,10 +112,10 @@ def running_reference(password: Password, running: StoredWorkload) -> str:
 def _config_secret(workload: WorkloadOptions, existing: Existing) -> str:
     running = existing.workload
     current = running.option("config-secret")
-    if any(password.folder for password in workload.setup.passwords):
+    if any(not password.is_in_user_toml for password in workload.setup.passwords):
         if current and any(current == running_reference(password, running) for password in workload.passwords):
             return workload.own_secret or current
-        # The hooks read the password from a file, so user.toml is optional.
+        # The password comes from a file or a variable, so user.toml is optional.
         has_file = USER_TOML in existing.secret.values and workload.secret_name in workload.passwords.values()
         return current or (workload.secret_name if has_file and not workload.config_map else "")
     if workload.own_secret:
@@ -160,7 +158,7 @@ def _generate_missing(passwords: Sequence[Password], stored: Mapping[str, str]) 
     for password in passwords:
         paths = [split_path(path) for path in password.settings]
         configured = next((str(settings[path]) for path in paths if path in settings), "")
-        values[password.key] = stored.get(password.key) or configured or secrets.token_hex(_PASSWORD_BYTES)
+        values[password.key] = stored.get(password.key) or configured or secrets.token_hex(password.length // 2)
         for path in () if password.folder else paths:
             settings.setdefault(path, configured or values[password.key])
     if settings:

@@ -36,7 +36,8 @@ def annotation_lines(description: Description, workload: WorkloadOptions) -> Ite
     yield f"habitat.sh/service: {render_scalar(description.package.name)}"
     package, image = description.package, ImageReference.parse(workload.image)
     # `follow` needs the origin to find releases, and `status` needs it to warn about a defect.
-    if (release_number(image.tag) or workload.defect) and str(image.package) != default_repository(package):
+    needs_origin = release_number(image.tag) or workload.defect or workload.is_known_cluster
+    if needs_origin and str(image.package) != default_repository(package):
         ident = render_scalar(f"{package.origin}/{package.name}")
         yield f"habitat.sh/package: {ident}  # the name of the image does not say it"
     if workload.group:
@@ -47,11 +48,14 @@ def annotation_lines(description: Description, workload: WorkloadOptions) -> Ite
         reason = "seconds to save its data when a new leader restarts the service"
         yield f'habitat.sh/shutdown-timeout: "{seconds}"  # {reason}'
         yield from _restart_delay(workload)
-        for name, text in workload.plan_annotations.items():
-            yield from entry_lines(name, text, 0)
     elif workload.shutdown_timeout:
         reason = "the pod stops as its package declares" if description.shutdown_timeout else _CHILD_COMMENT
         yield f'habitat.sh/shutdown-timeout: "{workload.shutdown_timeout}"  # {reason}'
+    if workload.cluster:
+        yield 'habitat.sh/resolve-members: "true"  # the pods can resolve the host names of each other'
+        yield "habitat.sh/config-update: rollout  # a changed ConfigMap or Secret restarts no running member"
+    for name, text in workload.plan_annotations.items():
+        yield from entry_lines(name, text, 0)
     if port := required_port(description, workload):
         where = "; remove this if only the leader listens" if workload.leader else ""
         value = f'"{port.number}"' if port.name in ("auto", "none") else render_scalar(port.name)
@@ -122,7 +126,11 @@ def _config(description: Description, workload: WorkloadOptions) -> Iterator[str
     for name, source in (("config-secret", workload.config_secret), ("config-map", workload.config_map)):
         if source:
             yield f"habitat.sh/{name}: {render_scalar(source)}"
-    if workload.config_secret and any(not password.folder for password in workload.setup.passwords):
+    if (
+        workload.leader
+        and workload.config_secret
+        and any(password.is_in_user_toml for password in workload.setup.passwords)
+    ):
         yield "# Change the password only with habitat.sh/config-update: live, because all members need the same one."
     yield from (f"# {setting.path}: {setting.reason}." for setting in workload.added_settings)
     if workload.config:

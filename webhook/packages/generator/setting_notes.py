@@ -61,7 +61,12 @@ def setting_notes(description: Description, workload: WorkloadOptions, existing:
 
 def _restart_notes(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
     """Name the annotation that makes a change safe for a service that cannot reload its configuration."""
-    if description.hooks is None or workload.setup.hooks or existing.workload.option("config-update"):
+    if (
+        description.hooks is None
+        or workload.setup.hooks
+        or workload.cluster
+        or existing.workload.option("config-update")
+    ):
         return
     if description.config and description.hooks.isdisjoint(("reconfigure", "reload")):
         yield (

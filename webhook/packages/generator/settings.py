@@ -9,7 +9,7 @@ import rtoml
 
 from webhook.common.findings.links import DOCS_URL
 from webhook.common.objects.raw import annotations_of
-from webhook.common.plans.catalog import LeaderSetup, Setting
+from webhook.common.plans.catalog import Setting, Setup
 from webhook.common.runtime.errors import CommandError
 from webhook.common.text import list_names
 from webhook.packages.generator.existing import USER_TOML, Existing, StoredWorkload
@@ -58,12 +58,12 @@ def with_settings(workload: WorkloadOptions, existing: Existing) -> WorkloadOpti
     added = [setting for setting in added if split_path(setting.path) not in flags | workload.env_settings]
     commanded = flags | _values(added)
 
-    last_setup = setup if running.is_leader_group else LeaderSetup()
+    last_setup = setup if running.has_setup else Setup()
     last = _with_shared_passwords(last_setup, last_flags(running))
     printed = _values(last_setup.settings_for((running.last_applied or running).replicas)) | last
     edited = {path: live.get(path) for path in live | printed if live.get(path) != printed.get(path)}
     # A password may come from an edit of the saved manifest, which looks like a flag that was removed.
-    passwords = map(split_path, workload.plan.password_settings if workload.plan and not workload.own_secret else ())
+    passwords = map(split_path, () if workload.own_secret else workload.password_settings)
     edited |= {path: live[path] for path in passwords if path in live}
     # The user may have removed a setting because the group had another size.
     for path in _values(setup.settings_for(workload.replicas)).keys() - _values(setup.settings_for(running.replicas)):
@@ -123,7 +123,7 @@ def _data_format(workload: WorkloadOptions, existing: Existing) -> list[Setting]
     return [durable] if durable and workload.storage and (existing.is_new or has_setting(live, durable)) else []
 
 
-def _shared_passwords(setup: LeaderSetup, flags: Settings) -> list[Setting]:
+def _shared_passwords(setup: Setup, flags: Settings) -> list[Setting]:
     """Return all settings of each password with the value that the user has given to one of them."""
     shared = []
     for password in setup.passwords:
@@ -133,7 +133,7 @@ def _shared_passwords(setup: LeaderSetup, flags: Settings) -> list[Setting]:
     return shared
 
 
-def _with_shared_passwords(setup: LeaderSetup, flags: Settings) -> Settings:
+def _with_shared_passwords(setup: Setup, flags: Settings) -> Settings:
     return _values(_shared_passwords(setup, flags)) | flags
 
 

@@ -54,6 +54,8 @@ _OPTIONS: Mapping[str, tuple[str, ...]] = {
     COPIER: ("files-secret", "config-update"),
     FILES_VOLUME: ("files-secret",),
     **dict.fromkeys((LAUNCHER_VARIABLE, LAUNCH_SCRIPT, SCRIPT_VOLUME), ("config-from-env", "wait-for-ring")),
+    "dnsConfig": ("resolve-members",),
+    "searches": ("resolve-members",),
     "habitat-data": ("data-claim",),
     JOINS_LABEL: ("ring",),
     DISCOVERY_LABEL: ("discovery",),

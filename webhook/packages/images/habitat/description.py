@@ -68,11 +68,19 @@ class Description:
     template_with_own_members: str = ""
     """The path of a hook or a configuration file that lists the members of its own group."""
 
+    template_with_host_names: str = ""
+    """The path of a hook or a configuration file that reads the host name of a member of its own group."""
+
     shutdown_timeout: int | None = None
     """The seconds that the service gets to stop, or None if it declares neither a signal nor a timeout for that."""
 
     outlives_run_hook: bool = False
     """Whether the run hook is seen to start the service as a child, which can outlive it after a signal."""
+
+    @property
+    def plan_name(self) -> str:
+        """The origin and the name of the package, without a version."""
+        return f"{self.package.origin}/{self.package.name}"
 
     @classmethod
     def read(cls, metadata: Mapping[str, Any], package: Package) -> Description:

@@ -18,7 +18,12 @@ from webhook.packages.images.habitat.hart import Hart
 from webhook.packages.images.habitat.ident import Ident
 from webhook.packages.images.habitat.ports import Port, find_ports, port_number
 from webhook.packages.images.habitat.release import Release
-from webhook.packages.images.habitat.reloading import fragile_binds, hook_with_own_members, template_with_own_members
+from webhook.packages.images.habitat.reloading import (
+    fragile_binds,
+    hook_with_own_members,
+    template_with_host_names,
+    template_with_own_members,
+)
 from webhook.packages.images.habitat.unpack import SizeLimit, unpack
 
 _LISTENS_ON_LOOPBACK = re.compile(
@@ -54,6 +59,7 @@ def describe_package(hart: Hart, ident: Ident, limit: SizeLimit) -> Description:
         fragile_binds=fragile_binds(contents.templates),
         hook_with_own_members=hook_with_own_members(contents.templates),
         template_with_own_members=template_with_own_members(contents.templates),
+        template_with_host_names=template_with_host_names(contents.templates),
         shutdown_timeout=shutdown_timeout(
             contents.metadata.get("SHUTDOWN_TIMEOUT", "").strip(), has_signal="SHUTDOWN_SIGNAL" in contents.metadata
         ),

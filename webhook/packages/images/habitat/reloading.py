@@ -19,6 +19,8 @@ _TAG = re.compile(r"\{\{(?!~?!)([^{}]*+)\}\}")
 _BIND = re.compile(r"(?<![\w-])(?<!\w\.)bind[./]\[?([\w-]++)\]?(?:[./]([\w-]++)(?:[./](cfg|pkg)\b)?)?")
 _MEMBER_FIELD = re.compile(r"(?<![\w-])(?<!svc[./])(members|first|leader)(?![\w-])")
 _OWN_MEMBERS = re.compile(r"(?<![\w-])svc[./]members(?![\w-])")
+_OTHER_MEMBER = re.compile(r"(?<![\w-])svc[./](?:members|first|leader)(?![\w-])")
+_HOST_NAME = re.compile(r"(?<![\w-])sys[./]hostname(?![\w-])")
 _CONFIG_FILE = re.compile(r"svc_config_path\s*+\}\}\"?/([\w./-]++)")
 _RELOAD_COMMAND = re.compile(r"kill|reload|restart|graceful|hup\b|curl|wget|socat|ctl\b|cli\b", re.IGNORECASE)
 
@@ -57,6 +59,15 @@ def hook_with_own_members(templates: Mapping[str, str]) -> str:
 def template_with_own_members(templates: Mapping[str, str]) -> str:
     """Return the path of a template that lists the members of the service's own group, or ""."""
     return next((path for path, text in templates.items() if any(map(_OWN_MEMBERS.search, _TAG.findall(text)))), "")
+
+
+def template_with_host_names(templates: Mapping[str, str]) -> str:
+    """Return the path of a template that reads both another member of its own group and a host name, or ""."""
+    for path, text in templates.items():
+        tags = " ".join(_TAG.findall(text))
+        if _OTHER_MEMBER.search(tags) and _HOST_NAME.search(tags):
+            return path
+    return ""
 
 
 def _address_references(template: str) -> Iterator[tuple[str, str]]:

@@ -1,0 +1,105 @@
+"""Complete the workload of a service that clusters itself, and suggest that shape for packages that seem to need it.
+
+Such a service keeps its own consensus. It gets names that last, volumes, and a safe pace, but no hooks.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+
+from webhook.common.findings.links import DOCS_URL
+from webhook.common.objects.raw import string
+from webhook.common.plans.catalog import CLUSTER_PLANS
+from webhook.common.runtime.errors import CommandError
+from webhook.common.text import escape_controls
+from webhook.packages.generator.existing import MEMBERS_VARIABLE, SIZE_VARIABLE, StoredWorkload
+from webhook.packages.generator.flags import MAJORITY_REPLICAS
+from webhook.packages.generator.model import WorkloadOptions
+from webhook.packages.generator.setting_paths import split_path
+from webhook.packages.images.habitat.description import Description
+
+DEFAULT_STORAGE = "10Gi"
+_PAGE = f"{DOCS_URL}/clustered-services.md"
+
+
+def check_shape(flags: WorkloadOptions, running: StoredWorkload) -> None:
+    """Raise CommandError if the command would make a cluster of a running workload, or take one apart."""
+    if running.is_clustered and not flags.cluster:
+        raise CommandError(
+            f"{flags.name} runs as a cluster, and the manifest would remove the names by which its members know each "
+            "other. Add --clustered, or create another workload with --name"
+        )
+    if running and flags.cluster and not running.is_clustered:
+        raise CommandError(
+            f"{flags.name} runs without --clustered, and its pods cannot become a cluster with the data that they "
+            f"have. Create the cluster with another --name, and copy the data ({_PAGE}#what-stays-your-work)"
+        )
+
+
+def with_members(workload: WorkloadOptions, running: StoredWorkload) -> WorkloadOptions:
+    """Return a cluster with its size, its volumes, and its variables. One that is scaled to 0 keeps its members."""
+    cluster = workload.cluster
+    if cluster is None:
+        return workload
+    current_size = _size_of(running) or MAJORITY_REPLICAS
+    replicas = workload.replicas
+    if running and workload.has_default_replicas:
+        replicas = running.replicas or current_size
+    size = replicas or current_size
+    members = cluster.separator.join(cluster.member.format(f"{workload.name}-{ordinal}") for ordinal in range(size))
+    return replace(
+        workload,
+        replicas=replicas,
+        storage=workload.storage or running.storage or DEFAULT_STORAGE,
+        variables={SIZE_VARIABLE: str(size), MEMBERS_VARIABLE: members, **cluster.variables},
+    )
+
+
+def _size_of(running: StoredWorkload) -> int:
+    size = string(running.variable(SIZE_VARIABLE), "value")
+    return int(size) if re.fullmatch("[0-9]{1,4}", size) else 0
+
+
+def shape_annotations(
+    description: Description, workload: WorkloadOptions, running: StoredWorkload
+) -> Mapping[str, str]:
+    """Return the annotations of a known plan, or those that give the members of an unknown cluster their peers."""
+    reads_members = description.template_with_own_members or description.template_with_host_names
+    is_unknown_cluster = workload.cluster and not workload.is_known_cluster
+    if is_unknown_cluster and reads_members and running.option("discovery") in ("", "managed"):
+        return {"habitat.sh/discovery": "managed", "habitat.sh/wait-for-ring": "true"}
+    return workload.setup.annotations
+
+
+def cluster_notes(description: Description, workload: WorkloadOptions) -> Iterator[str]:
+    """Yield what a cluster still needs, or why a workload should be one."""
+    if workload.cluster is None:
+        yield from _suggestions(description, workload)
+        return
+    if workload.plan:
+        yield f"{description.package} does not cluster itself, so each pod has other data: remove --clustered ({_PAGE})"
+    elif not workload.is_known_cluster:
+        yield (
+            f"the service has to find the other members by their names, which are in ${MEMBERS_VARIABLE}. Its "
+            f"health-check hook or --ready-command has to fail until it has joined them ({_PAGE}#a-package-of-your-own)"
+        )
+    if workload.replicas == MAJORITY_REPLICAS - 1:
+        yield "a cluster of two has no majority while one pod is replaced: use --replicas 3"
+    for setting in workload.setup.settings:
+        if setting.is_essential and workload.own_settings.get(split_path(setting.path)) != setting.value:
+            yield f"your value of {setting.path} replaces the one with which the members find each other ({_PAGE})"
+
+
+def _suggestions(description: Description, workload: WorkloadOptions) -> Iterator[str]:
+    if known := CLUSTER_PLANS.get(description.plan_name):
+        if workload.replicas > 1 or workload.leader:
+            yield f"{known.package} does not work in this shape: {known.defect}. Use --clustered instead ({_PAGE})"
+        else:
+            yield f"this is a single member, which cannot be scaled up: for a cluster, add --clustered ({_PAGE})"
+    elif not workload.plan and (path := description.template_with_host_names or description.template_with_own_members):
+        yield escape_controls(
+            f"{path} of the package reads the members of its own group: if the service clusters itself, it needs "
+            f"the names and volumes of --clustered ({_PAGE})"
+        )
