@@ -89,6 +89,13 @@ def stateful_set(changes: dict[str, str] | None = None, **spec: Any) -> dict[str
     return workload("StatefulSet", {key: value for key, value in annotations.items() if value}, **spec)
 
 
+def clustered(package: str = "acme/web", changes: dict[str, str] | None = None, **spec: Any) -> dict[str, Any]:
+    """Return three standalone members with names and claims."""
+    shape = {"service": package.partition("/")[2], "package": package, "topology": "", "resolve-members": "true"}
+    spec = {"serviceName": "web-members", "podManagementPolicy": "Parallel", **spec}
+    return stateful_set(shape | (changes or {}), **spec)
+
+
 def warnings_at_apply(manifests: str) -> list[str]:
     """Return the warnings about the workloads among some manifests, in a namespace that is enabled.
 
@@ -159,6 +166,9 @@ CASES: dict[str, dict[str, Any]] = {
         replicas=3,
         strategy={"type": "Recreate"},
     ),
+    "data in var": clustered("core/dex", replicas=1),
+    "a cluster without names": clustered("core/etcd", {"resolve-members": ""}),
+    "members that start in order": clustered(podManagementPolicy="OrderedReady"),
     "a job": workload("Job"),
     "configuration in toml 1 1": workload(annotations=SERVICE | {"habitat.sh/config": "a = {b = 1,}"}),
     "a run hook without exec": workload(annotations=MYSQL),
@@ -192,7 +202,11 @@ EDITS: dict[str, dict[str, Any]] = {
     "another volume": stateful_set({"data-volume": "other"}),
     "no more injection": stateful_set({"inject": "false"}),
     "a pod becomes a group": stateful_set(),
+    "fewer members": clustered(),
 }
 """Later versions of `stateful_set()`, or of their entry in ORIGINALS."""
 
-ORIGINALS = {"a pod becomes a group": stateful_set({"topology": "standalone"}, replicas=1)}
+ORIGINALS = {
+    "a pod becomes a group": stateful_set({"topology": "standalone"}, replicas=1),
+    "fewer members": clustered(replicas=5),
+}

@@ -368,3 +368,37 @@ def test_leader_group_whose_only_script_stops_it_needs_only_a_rollout(api: FakeA
     group = hardened_leader_group(OWN_PROBE, is_from_0_3_0=True, shutdown_timeout="60")
     found = findings(api, GroupSummary(frozenset({"health-check"})), pods=group, poddisruptionbudgets=[BUDGET])
     assert "kubectl rollout restart " in found["LeaderMayResume"]["advice"]
+
+
+HEADLESS = {"clusterIP": "None", "publishNotReadyAddresses": True, "selector": {"app": "redis"}}
+
+
+@pytest.mark.parametrize(
+    ("response", "fault"),
+    [
+        ({"spec": HEADLESS}, ""),
+        (403, ""),
+        (404, "does not exist"),
+        ({"spec": HEADLESS | {"clusterIP": "10.96.0.9"}}, "is not headless"),
+        ({"spec": HEADLESS | {"selector": {"app": "other"}}}, "does not select them"),
+        ({"spec": HEADLESS | {"selector": None}}, "does not select them"),
+        ({"spec": HEADLESS | {"publishNotReadyAddresses": None}}, "lacks publishNotReadyAddresses"),
+    ],
+)
+def test_cluster_needs_a_fit_service_and_a_budget(response: Any, fault: str, api: FakeApiServer) -> None:
+    members = pods(3, resolve_members="true")
+    for pod in members:
+        pod["spec"]["subdomain"] = "members"
+    api["services/members"] = response
+    found = findings(api, GroupSummary(), pods=members, poddisruptionbudgets=[])
+    assert found.pop("NoDisruptionBudget")
+    assert [finding["message"].partition("Service members ")[2] for finding in found.values()] == (
+        [fault] if fault else []
+    )
+    assert api.run("status").exit_code == (1 if fault else 0)
+
+
+@pytest.mark.parametrize(("count", "codes"), [(1, {"DataInVar"}), (3, {"DataInVar", "ClusterPlanFails"})])
+def test_public_plan_in_a_shape_that_fails_is_named(count: int, codes: set[str], api: FakeApiServer) -> None:
+    brokers = pods(count, service="rabbitmq", package="core/rabbitmq", data_claim="data")
+    assert set(findings(api, None, pods=brokers)) == codes

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 
 from webhook.common.runtime.backoff import backoff
-from webhook.rings.gossip.rumors import Rumor
+from webhook.rings.gossip.rumors import Health, MemberRumor, Rumor, ServiceRumor
 from webhook.rings.observation.supervisors import LiveSupervisor
 
 SETTLE_SECONDS = 2.5
@@ -103,3 +103,12 @@ class MessageHistory:
 
     def _grace_period_is_over(self, message: Message, now: float) -> bool:
         return now - self._needed_since.get(message.topic, now) >= message.grace_period
+
+
+def service_copy(
+    recipient: LiveSupervisor, subject: LiveSupervisor, rumor: ServiceRumor, grace_period: float = 0.0
+) -> Message:
+    """Return the message that copies the Service rumor of one member to another."""
+    # With incarnation 0, this only introduces an unknown member. It revives none that is considered dead.
+    alive = MemberRumor(subject.member_id, subject.pod.address, 0, Health.ALIVE)
+    return Message(MessageKind.COPY, recipient, rumor, subject, grace_period, preceded_by=(alive,))

@@ -11,8 +11,7 @@ from collections.abc import Iterator
 
 from webhook.rings.binds.providers import Providers
 from webhook.rings.binds.views import View
-from webhook.rings.gossip.rumors import Health, MemberRumor
-from webhook.rings.messages import SETTLE_SECONDS, Message, MessageKind
+from webhook.rings.messages import SETTLE_SECONDS, Message, service_copy
 from webhook.rings.observation.supervisors import LiveSupervisor
 
 _MAX_FORMER_MEMBERS_OF_YOUNG_RING = 16
@@ -42,6 +41,4 @@ def plan_copies(recipient: LiveSupervisor, view: View, providers: Providers, *, 
             is_missing = subject is not recipient and known.get(rumor.member, -1) < rumor.incarnation
             has_met = recipient.reported and recipient.reported.is_alive(rumor.member)
             if is_missing and (ring_is_old or has_met or not is_own):
-                # With incarnation 0, this only introduces an unknown member. It revives none that is considered dead.
-                alive = MemberRumor(subject.member_id, subject.pod.address, 0, Health.ALIVE)
-                yield Message(MessageKind.COPY, recipient, rumor, subject, grace_period, preceded_by=(alive,))
+                yield service_copy(recipient, subject, rumor, grace_period)

@@ -2,7 +2,7 @@
 
 1. A starting pod waits for the members of its group whose service already runs.
 2. Without those, it waits for one member of another group, because every member stores the configuration of all groups.
-3. The first pods of a ring wait for nobody, so no two pods wait for each other.
+3. The first pods of a ring wait for no other, so no two pods wait for each other.
 4. A list stays while its members run. It is emptied after the start, so that the next container waits for a new one.
 """
 

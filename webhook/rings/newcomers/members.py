@@ -6,8 +6,8 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from webhook.rings.core.awaited import MAX_AWAITED, awaited_hosts, host_of
 from webhook.rings.gossip.reported import ReportedState
-from webhook.rings.gossip.rumors import Health, MemberRumor, ServiceRumor
-from webhook.rings.messages import Message, MessageKind
+from webhook.rings.gossip.rumors import ServiceRumor
+from webhook.rings.messages import Message, MessageKind, service_copy
 from webhook.rings.observation.client import ring_key
 from webhook.rings.observation.registry import SupervisorRegistry
 from webhook.rings.observation.supervisors import LiveSupervisor, Observation
@@ -19,7 +19,7 @@ class MemberCopier:
     def __init__(self, registry: SupervisorRegistry) -> None:
         self._registry = registry
         self._sent: dict[str, set[str]] = {}
-        """The ids of the members that each waiting member was told of."""
+        """The ids of the members whose rumors were sent to each waiting member."""
 
     def plan(self, observed: Observation, now: float) -> list[Message]:
         pairs = list(self._missing_pairs(observed, now))
@@ -28,8 +28,7 @@ class MemberCopier:
         messages = []
         for recipient, subject in pairs:
             if rumor := rumors.get(subject.member_id):
-                alive = MemberRumor(subject.member_id, subject.pod.address, 0, Health.ALIVE)
-                messages.append(Message(MessageKind.COPY, recipient, rumor, subject, preceded_by=(alive,)))
+                messages.append(service_copy(recipient, subject, rumor))
         return messages
 
     def record_sent(self, messages: Iterable[Message]) -> None:
@@ -38,7 +37,7 @@ class MemberCopier:
                 self._sent[message.recipient.member_id].add(message.subject.member_id)
 
     def _missing_pairs(self, observed: Observation, now: float) -> Iterator[tuple[LiveSupervisor, LiveSupervisor]]:
-        """Yield each waiting member with each one that it has not been told of."""
+        """Yield each waiting member with each one whose rumor was not sent to it yet."""
         registry, awaited = self._registry, awaited_hosts(observed.pods, now)
         waiting = [s for s in observed.supervisors if s.pod.uid in awaited and s.service]
         self._sent = {s.member_id: self._sent.get(s.member_id, set()) for s in waiting}

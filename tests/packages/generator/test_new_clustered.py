@@ -1,0 +1,126 @@
+"""What `new` prints with --clustered, and when its volume also has the folder var."""
+
+import json
+import subprocess
+import tomllib
+
+import pytest
+
+from testbed.processes.command_line import inject, parse_yaml_stream, run
+from testbed.samples.harts import SERVICE
+from tests.packages.generator.test_new_existing import Printed, api
+
+__all__ = ["api"]
+
+KNOWN = ("core/etcd", "core/consul", "core/rabbitmq")
+DATA, VAR = "{{pkg.svc_data_path}}", "{{pkg.svc_var_path}}"
+
+
+@pytest.fixture
+def new(api, depot):
+    def new(package, *options, template=DATA):
+        ident = f"{package}/1.0.0/20261201000000"
+        files = {"default.toml": "port = 7000", "config/settings": "{{toToml cfg}}" + template}
+        hart = depot.origins.package(ident, SERVICE | files, EXPOSES="7000", EXPORTS="port=port")
+        line = ("new", hart, "--builder", depot.url, "--accept-license", "--kubeconfig", api.kubeconfig, "-n", "shop")
+        return Printed(run(*line, *options, NO_PROXY="*"))
+
+    return new
+
+
+def variables(printed):
+    return {variable["name"]: variable.get("value", "secret") for variable in printed.container["env"]}
+
+
+def keeps_var(printed):
+    return any(mount.get("subPath") == "var" for mount in printed.container.get("volumeMounts", ()))
+
+
+@pytest.mark.parametrize("options", [(), ("--restricted",), ("--replicas=5", "--secret=mine")])
+@pytest.mark.parametrize("package", [*KNOWN, "acme/ledger"])
+def test_cluster_is_injected_without_a_warning_and_stays_the_same(package, options, new, api):
+    first = new(package, "--clustered", *options).apply(api)
+    injected = inject(first.text, "--strict")
+    assert injected.exit_code == 0, injected.stderr
+    assert f"{package.partition('/')[2]}-members.shop.svc.cluster.local" in injected.stdout
+    assert "PodDisruptionBudget" in first.objects
+    assert "topologySpreadConstraints" in first.spec
+    assert new(package, "--clustered", *options).text == first.text
+
+
+def test_inject_says_if_the_service_of_the_members_is_missing_or_unfit(new):
+    text = new("acme/ledger", "--clustered").text
+    assert "ledger-members is not in these files" in inject(json.dumps(parse_yaml_stream(text)[0])).stderr
+    assert "ledger-members is not headless" in inject(text.replace("  clusterIP: None\n", "")).stderr
+
+
+def test_cluster_keeps_its_size_its_volumes_and_edited_flags(new, api):
+    running = new("core/consul", "--clustered", "--replicas=5", "--storage=1Gi").apply(api)
+    running.container["env"][2]["value"] += " -ui"
+    spec = running.objects["StatefulSet"]["spec"]
+    assert variables(new("core/consul", "--clustered", "--replicas=0")) == variables(running)
+    assert variables(new("core/consul", "--clustered", "--replicas=6"))["CLUSTER_MEMBERS"].endswith("consul-4 consul-5")
+    spec["replicas"] = 0
+    assert new("core/consul", "--clustered").objects["StatefulSet"]["spec"] == spec | {"replicas": 5}
+
+
+@pytest.mark.parametrize(("first", "second"), [("--clustered", "--storage=1Gi"), ("--storage=1Gi", "--clustered")])
+def test_running_workload_does_not_change_its_shape(first, second, new, api):
+    new("core/etcd", first).apply(api)
+    refused = new("core/etcd", second)
+    assert (refused.exit_code, refused.text, "--name" in refused.notes) == (2, "", True)
+
+
+@pytest.mark.parametrize("options", ["--clustered --topology=leader", "--clustered --replicas=1001", "--keep-var"])
+def test_options_that_do_not_fit_are_refused(options, new):
+    refused = new("acme/ledger", *options.split())
+    assert (refused.exit_code, options.split()[0] in refused.notes) == (2, True)
+
+
+def test_etcd_names_its_members_with_the_scheme_and_the_port_of_its_settings(new):
+    printed = new("core/etcd", "--clustered", "--name=db", "--replicas=2")
+    script = printed.objects["ConfigMap"]["data"]["members.env"]
+    script += "echo $ETCD_INITIAL_CLUSTER $ETCD_INITIAL_ADVERTISE_PEER_URLS"
+    env = variables(printed) | {"ETCD_NAME": "db-1", "ETCD_LISTEN_PEER_URLS": "http://10.0.0.1:99"}
+    output = subprocess.check_output(["/bin/sh", "-c", script], env=env, text=True)
+    assert output == "db-0=http://db-0:99,db-1=http://db-1:99 http://db-1:99\n"
+
+
+def test_rabbitmq_gets_a_cookie_and_a_password_behind_a_closed_gateway(new):
+    printed = new("core/rabbitmq", "--clustered", "--offline")
+    values = printed.objects["Secret"]["stringData"]
+    settings = {"default_pass": values["password"], "erlang": {"cookie": values["erlang-cookie"]}}
+    assert tomllib.loads(values["user.toml"]) == settings
+    assert (printed.annotations["habitat.sh/gateway-auth"], keeps_var(printed)) == ("managed", True)
+
+
+@pytest.mark.parametrize(
+    ("template", "reads_members"),
+    [
+        ("{{#eachAlive svc.members as |m|}}{{m.sys.ip}}{{/eachAlive}}", True),
+        ("{{#with svc.leader}}{{sys.hostname}}{{/with}}", True),
+        ("{{sys.hostname}} {{bind.db.first.sys.hostname}}", False),
+    ],
+)
+def test_option_is_suggested_if_a_template_reads_its_own_group(template, reads_members, new):
+    assert ("--clustered" in new("acme/ledger", template=template).notes) == reads_members
+    annotations = new("acme/ledger", "--clustered", template=template).annotations
+    assert ("habitat.sh/wait-for-ring" in annotations) == reads_members
+
+
+@pytest.mark.parametrize(("package", "template"), [("acme/ledger", VAR), ("core/rabbitmq", VAR), ("core/dex", DATA)])
+def test_var_is_kept_only_where_that_erases_nothing(package, template, new, api):
+    def outcome(*options):
+        printed = new(package, "--storage=1Gi", *options, template=template)
+        return keeps_var(printed), "--keep-var" in printed.notes
+
+    assert (outcome(), outcome("--offline")) == ((True, False), (False, True))
+    new(package, "--storage=1Gi", "--offline", template=template).apply(api)
+    assert outcome() == (False, True)
+    assert "start with an empty" in new(package, "--storage=1Gi", "--keep-var", template=template).apply(api).notes
+    assert outcome() == (True, False)
+
+
+def test_package_that_uses_its_data_folder_does_not_keep_var(new):
+    printed = new("acme/ledger", "--storage=1Gi")
+    assert (keeps_var(printed), "--keep-var" in printed.notes) == (False, False)
