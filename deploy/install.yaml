@@ -205,28 +205,7 @@ data:
     rules: []
 
 ---
-# Source: habitat-webhook/templates/controller-certificates.yaml
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRole
-metadata:
-  name: habitat-webhook-certificates
-  labels:
-    app.kubernetes.io/component: controller
-    app.kubernetes.io/name: habitat-webhook
-    app.kubernetes.io/version: 0.7.0-dev
-rules:
-  # To notice a changed caBundle at once. This allows reading all webhook configurations.
-  - apiGroups: [admissionregistration.k8s.io]
-    resources: [mutatingwebhookconfigurations, validatingwebhookconfigurations]
-    verbs: [list, watch]
-  # To publish the CA in caBundle, and to repair it.
-  - apiGroups: [admissionregistration.k8s.io]
-    resources: [mutatingwebhookconfigurations, validatingwebhookconfigurations]
-    resourceNames: [habitat-webhook]
-    verbs: [patch]
-
----
-# Source: habitat-webhook/templates/controller-rbac.yaml
+# Source: habitat-webhook/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -276,7 +255,28 @@ rules:
     verbs: [list]
 
 ---
-# Source: habitat-webhook/templates/serve-rbac.yaml
+# Source: habitat-webhook/templates/rbac.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: habitat-webhook-certificates
+  labels:
+    app.kubernetes.io/component: controller
+    app.kubernetes.io/name: habitat-webhook
+    app.kubernetes.io/version: 0.7.0-dev
+rules:
+  # To notice a changed caBundle at once. This allows reading all webhook configurations.
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [mutatingwebhookconfigurations, validatingwebhookconfigurations]
+    verbs: [list, watch]
+  # To publish the CA in caBundle, and to repair it.
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [mutatingwebhookconfigurations, validatingwebhookconfigurations]
+    resourceNames: [habitat-webhook]
+    verbs: [patch]
+
+---
+# Source: habitat-webhook/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -304,26 +304,7 @@ rules:
     verbs: [get, list, watch]
 
 ---
-# Source: habitat-webhook/templates/controller-certificates.yaml
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRoleBinding
-metadata:
-  name: habitat-webhook-certificates
-  labels:
-    app.kubernetes.io/component: controller
-    app.kubernetes.io/name: habitat-webhook
-    app.kubernetes.io/version: 0.7.0-dev
-roleRef:
-  apiGroup: rbac.authorization.k8s.io
-  kind: ClusterRole
-  name: habitat-webhook-certificates
-subjects:
-  - kind: ServiceAccount
-    name: habitat-webhook-controller
-    namespace: habitat-webhook
-
----
-# Source: habitat-webhook/templates/controller-rbac.yaml
+# Source: habitat-webhook/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
@@ -342,7 +323,26 @@ subjects:
     namespace: habitat-webhook
 
 ---
-# Source: habitat-webhook/templates/serve-rbac.yaml
+# Source: habitat-webhook/templates/rbac.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: habitat-webhook-certificates
+  labels:
+    app.kubernetes.io/component: controller
+    app.kubernetes.io/name: habitat-webhook
+    app.kubernetes.io/version: 0.7.0-dev
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: habitat-webhook-certificates
+subjects:
+  - kind: ServiceAccount
+    name: habitat-webhook-controller
+    namespace: habitat-webhook
+
+---
+# Source: habitat-webhook/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
@@ -361,29 +361,7 @@ subjects:
     namespace: habitat-webhook
 
 ---
-# Source: habitat-webhook/templates/controller-certificates.yaml
-apiVersion: rbac.authorization.k8s.io/v1
-kind: Role
-metadata:
-  name: habitat-webhook-certificates
-  namespace: habitat-webhook
-  labels:
-    app.kubernetes.io/component: controller
-    app.kubernetes.io/name: habitat-webhook
-    app.kubernetes.io/version: 0.7.0-dev
-rules:
-  # The CA and the certificate with their private keys. The controller polls these two Secrets.
-  - apiGroups: [""]
-    resources: [secrets]
-    resourceNames: [habitat-webhook-ca, habitat-webhook-tls]
-    verbs: [get, update]
-  # To create these two Secrets.
-  - apiGroups: [""]
-    resources: [secrets]
-    verbs: [create]
-
----
-# Source: habitat-webhook/templates/controller-rbac.yaml
+# Source: habitat-webhook/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -419,7 +397,29 @@ rules:
     verbs: [create]
 
 ---
-# Source: habitat-webhook/templates/serve-rbac.yaml
+# Source: habitat-webhook/templates/rbac.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: habitat-webhook-certificates
+  namespace: habitat-webhook
+  labels:
+    app.kubernetes.io/component: controller
+    app.kubernetes.io/name: habitat-webhook
+    app.kubernetes.io/version: 0.7.0-dev
+rules:
+  # The CA and the certificate with their private keys. The controller polls these two Secrets.
+  - apiGroups: [""]
+    resources: [secrets]
+    resourceNames: [habitat-webhook-ca, habitat-webhook-tls]
+    verbs: [get, update]
+  # To create these two Secrets.
+  - apiGroups: [""]
+    resources: [secrets]
+    verbs: [create]
+
+---
+# Source: habitat-webhook/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -437,27 +437,7 @@ rules:
     verbs: [list, watch]
 
 ---
-# Source: habitat-webhook/templates/controller-certificates.yaml
-apiVersion: rbac.authorization.k8s.io/v1
-kind: RoleBinding
-metadata:
-  name: habitat-webhook-certificates
-  namespace: habitat-webhook
-  labels:
-    app.kubernetes.io/component: controller
-    app.kubernetes.io/name: habitat-webhook
-    app.kubernetes.io/version: 0.7.0-dev
-roleRef:
-  apiGroup: rbac.authorization.k8s.io
-  kind: Role
-  name: habitat-webhook-certificates
-subjects:
-  - kind: ServiceAccount
-    name: habitat-webhook-controller
-    namespace: habitat-webhook
-
----
-# Source: habitat-webhook/templates/controller-rbac.yaml
+# Source: habitat-webhook/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
@@ -477,7 +457,27 @@ subjects:
     namespace: habitat-webhook
 
 ---
-# Source: habitat-webhook/templates/serve-rbac.yaml
+# Source: habitat-webhook/templates/rbac.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: habitat-webhook-certificates
+  namespace: habitat-webhook
+  labels:
+    app.kubernetes.io/component: controller
+    app.kubernetes.io/name: habitat-webhook
+    app.kubernetes.io/version: 0.7.0-dev
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: habitat-webhook-certificates
+subjects:
+  - kind: ServiceAccount
+    name: habitat-webhook-controller
+    namespace: habitat-webhook
+
+---
+# Source: habitat-webhook/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
@@ -525,6 +525,8 @@ metadata:
     app.kubernetes.io/component: controller
     app.kubernetes.io/name: habitat-webhook
     app.kubernetes.io/version: 0.7.0-dev
+  annotations:
+    chart.habitat.sh/permissions: '{"habitat-webhook-certificates":{"cluster":[{"apiGroups":["admissionregistration.k8s.io"],"resources":["mutatingwebhookconfigurations","validatingwebhookconfigurations"],"verbs":["list","watch"]},{"apiGroups":["admissionregistration.k8s.io"],"resourceNames":["habitat-webhook"],"resources":["mutatingwebhookconfigurations","validatingwebhookconfigurations"],"verbs":["patch"]}],"own":[{"apiGroups":[""],"resourceNames":["habitat-webhook-ca","habitat-webhook-tls"],"resources":["secrets"],"verbs":["get","update"]},{"apiGroups":[""],"resources":["secrets"],"verbs":["create"]}]},"habitat-webhook-controller":{"cluster":[{"apiGroups":[""],"resources":["namespaces"],"verbs":["list"]}],"own":[{"apiGroups":["coordination.k8s.io"],"resourceNames":["habitat-webhook-controller"],"resources":["leases"],"verbs":["get","update"]},{"apiGroups":[""],"resourceNames":["habitat-webhook-ring-keys"],"resources":["secrets"],"verbs":["get"]},{"apiGroups":[""],"resourceNames":["habitat-webhook-keyless-rings"],"resources":["configmaps"],"verbs":["patch"]},{"apiGroups":["coordination.k8s.io"],"resources":["leases"],"verbs":["create"]},{"apiGroups":[""],"resources":["secrets"],"verbs":["create"]}],"teams":[{"apiGroups":[""],"resources":["pods"],"verbs":["list","watch","patch"]},{"apiGroups":[""],"resources":["events"],"verbs":["list"]},{"apiGroups":[""],"resources":["services"],"verbs":["list","watch","create","update","delete"]},{"apiGroups":[""],"resources":["persistentvolumeclaims"],"verbs":["get"]},{"apiGroups":[""],"resources":["configmaps"],"verbs":["get","list","watch"]},{"apiGroups":[""],"resources":["secrets"],"verbs":["create"]},{"apiGroups":[""],"resourceNames":["habitat-ring-default-key"],"resources":["secrets"],"verbs":["get"]},{"apiGroups":["events.k8s.io"],"resources":["events"],"verbs":["create","patch"]}]}}'
 spec:
   replicas: 2
   selector:
@@ -635,6 +637,8 @@ metadata:
     app.kubernetes.io/component: admission
     app.kubernetes.io/name: habitat-webhook
     app.kubernetes.io/version: 0.7.0-dev
+  annotations:
+    chart.habitat.sh/permissions: '{"habitat-webhook":{"cluster":[{"apiGroups":[""],"resources":["namespaces"],"verbs":["get","list","watch"]}],"own":[{"apiGroups":[""],"resourceNames":["habitat-webhook-keyless-rings"],"resources":["configmaps"],"verbs":["list","watch"]}],"teams":[{"apiGroups":[""],"resources":["pods"],"verbs":["get"]},{"apiGroups":["apps"],"resources":["statefulsets"],"verbs":["get"]},{"apiGroups":["events.k8s.io"],"resources":["events"],"verbs":["create","patch"]}]}}'
 spec:
   replicas: 2
   selector:

@@ -49,7 +49,9 @@ spec:
       # docs/what-is-injected.md.
       terminationGracePeriodSeconds: 30
   volumeClaimTemplates:
-    - metadata:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
         name: data
       spec:
         accessModes: [ReadWriteOnce]

@@ -169,6 +169,7 @@ CASES: dict[str, dict[str, Any]] = {
     "data in var": clustered("core/dex", replicas=1),
     "a cluster without names": clustered("core/etcd", {"resolve-members": ""}),
     "members that start in order": clustered(podManagementPolicy="OrderedReady"),
+    "args of an old compose file": with_fields(args=["start", "acme/web", "-A"]),
     "a job": workload("Job"),
     "configuration in toml 1 1": workload(annotations=SERVICE | {"habitat.sh/config": "a = {b = 1,}"}),
     "a run hook without exec": workload(annotations=MYSQL),

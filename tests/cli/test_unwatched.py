@@ -1,4 +1,4 @@
-"""Every command that examines a cluster reports what lies outside watchNamespaces."""
+"""Every command that examines a cluster reports what lies outside watchNamespaces, and where it is locked out."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from testbed.installation.manifests import install
 from testbed.installation.webhook_config import registration
 from testbed.samples.ring_pods import injected_pod, stored
 from testbed.servers.apiserver import FakeApiServer
@@ -62,3 +63,38 @@ def test_binds_and_shared_rings_outside_the_list_are_reported() -> None:
         "data is not in watchNamespaces, although pods in shop bind to its Service db",
         "legacy is not in watchNamespaces, although it has the shared ring old.legacy",
     ]
+
+
+@pytest.mark.parametrize(("opt_out", "is_reported"), [({}, True), ({"habitat.sh/inject": "false"}, False)])
+def test_team_learns_from_a_test_pod_why_its_workload_is_not_injected(limited, opt_out, is_reported):
+    pod = workload()["spec"]["template"]
+    pod["metadata"] |= {"name": "web", "namespace": "other", "uid": "1"}
+    pod["metadata"]["annotations"] = pod["metadata"]["annotations"] | opt_out
+    limited.update({"mutatingwebhookconfigurations": 403, "pods/web": pod, "pods": [pod]})
+    for command in (["status"], ["explain", "pod/web"]):
+        shown = limited.run(*command, "-n", "other").stdout
+        assert ("NotInjectedHere" in shown, "watchNamespaces" in shown) == (is_reported, is_reported)
+        assert "rollout restart" not in shown
+
+
+@pytest.mark.parametrize(
+    ("review", "has_table", "severity", "advice"),
+    [
+        ({"status": {"allowed": True}}, True, "ok", "The controller repairs this"),
+        ({"status": {"allowed": True}}, False, "note", "The controller repairs this"),
+        ({"status": {"allowed": False}}, True, "error", "First give the controller its permissions"),
+        ({"status": {"allowed": False}}, False, "error", "First give the controller its permissions"),
+        (403, True, "note", "If it has its permissions, the controller"),
+    ],
+)
+def test_repair_is_promised_only_if_the_controller_has_its_permissions(limited, review, has_table, severity, advice):
+    controller = next(d for d in install() if d["kind"] == "Deployment" and "controller" in d["metadata"]["name"])
+    if not has_table:
+        controller = controller | {"metadata": controller["metadata"] | {"annotations": {}}}
+    limited.update({"v1/deployments": [controller], "subjectaccessreviews": review})
+    limited["serviceaccounts/habitat-webhook-controller"] = {"metadata": {}}
+    assert checks.roles.run(ClusterSnapshot(limited.client())).kind.severity.value == severity
+    shown = " ".join(limited.run("status", "-n", "other").stdout.split())
+    assert advice in shown
+    assert ("The controller " in shown) == advice.startswith("The")
+    assert ("permissions of the installation: not checked" in shown) == (review == 403)

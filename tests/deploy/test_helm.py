@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import base64
+import json
 import shlex
 from collections.abc import Iterator
+from contextlib import closing
 from functools import partial
 from pathlib import Path
 
@@ -15,9 +17,14 @@ from testbed.controlplane.client import Cluster
 from testbed.installation.chart import CHART, NAMESPACE, RELEASE, HelmError, helm
 from testbed.manual.documented import run
 from testbed.manual.page import commands
+from testbed.processes import command_line
 from testbed.processes.controller import FAST_LEASE_FLAGS, controller
 from testbed.processes.inpod import InPod
 from tests.deploy.installed import Installed
+from webhook.common.findings.model import Severity
+from webhook.common.kube.client import Client
+from webhook.diagnosis.check import checks
+from webhook.diagnosis.check.snapshot import ClusterSnapshot
 
 HEALING_SECONDS = 10
 HELM_FLAGS = (f"--namespace={NAMESPACE}", "--create-namespace", "--server-side=false")
@@ -69,6 +76,11 @@ def test_helm_upgrades_rolls_back_and_uninstalls_and_the_ca_stays(release: Insta
             "Upgrade with Helm",
             "--set=policy.configMap=habitat-webhook-policy",
         )
+    annotate = partial(release.cluster.kubectl, "annotate", "configmap/habitat-webhook-policy", "-n", NAMESPACE)
+    annotate("helm.sh/resource-policy=keep")
+    own_policy = ("--set=policy.configMap=habitat-webhook-policy", "--dry-run=server")
+    run(release.cluster, "upgrade-uninstall.md", "Upgrade with Helm", *own_policy)
+    annotate("helm.sh/resource-policy-")
     assert release.has_ca(), "the rollback has taken the CA away"
     run(release.cluster, "upgrade-uninstall.md", "Uninstall with Helm")
     release.assert_removed()
@@ -115,3 +127,52 @@ def test_installation_with_other_names_works_and_gets_its_ca_back(release: Insta
         before = repairs()
         helm("upgrade", RELEASE, str(CHART), *HELM_FLAGS, *names, "--force-replace", kubeconfig=cluster.kubeconfig)
         cluster.wait("the repair", lambda: published() and repairs() > before, seconds=HEALING_SECONDS)
+
+
+def check_roles(cluster, severity, *words):
+    """Wait until the check of the roles has a severity and some words. The authorizer needs a moment for a change."""
+
+    def attempt():
+        with closing(Client.connect(cluster.kubeconfig)) as client:
+            finding = checks.roles.run(ClusterSnapshot(client))
+        return finding if finding.kind.severity is severity and all(w in finding.message for w in words) else None
+
+    return cluster.wait(f"the check to be {severity.value}, with {words}", attempt)
+
+
+def test_list_that_would_lock_the_controller_out_is_refused_and_each_missing_binding_is_named(release):
+    cluster = release.cluster
+    upgrade = partial(helm, "upgrade", "--install", RELEASE, str(CHART), *HELM_FLAGS, kubeconfig=cluster.kubeconfig)
+    with pytest.raises(HelmError, match="belongs to Kubernetes"):
+        upgrade("--namespace=kube-system")
+    upgrade()
+    with cluster.namespace() as team:
+        with pytest.raises(HelmError, match=r"are being deleted: stagign\."):
+            upgrade(f"--set=watchNamespaces={{{team},stagign}}")
+        check_roles(cluster, Severity.OK)
+        own = json.dumps([{"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "own"}}])
+        upgrade("--set=watchNamespaces={own}", f"--set-json=extraObjects={own}", "--dry-run=server")
+
+        upgrade(f"--set=watchNamespaces={{{team}}}")
+        kinds = "rolebindings,clusterrolebindings,serviceaccounts"
+        listed = cluster.kubectl("get", kinds, "-A", "-l", "app.kubernetes.io/name=habitat-webhook", "-o", "json")
+        parts = json.loads(listed)["items"]
+        assert len(parts) == 10
+        for part in parts:
+            check_roles(cluster, Severity.OK)
+            cluster.delete(part)
+            metadata = part["metadata"]
+            check_roles(
+                cluster, Severity.ERROR, f"the {part['kind']} ", metadata["name"], metadata.get("namespace", "")
+            )
+            del metadata["resourceVersion"]
+            cluster.administer("POST", cluster.collection(part), part)
+
+        cluster.kubectl("delete", "roles,rolebindings", "--all", "-n", team)
+        finding = check_roles(cluster, Severity.ERROR, f"in namespace {team}, the controller", "list pods")
+        for command in ("status", "doctor"):
+            shown = command_line.run(command, "-n", team, "-o", "json", "--kubeconfig", cluster.kubeconfig)
+            assert (shown.exit_code, finding.advice in shown.stdout) == (1, True)
+        cure = finding.advice.split("`")[1].replace("deploy/chart", str(CHART))
+        helm(*shlex.split(cure)[1:], kubeconfig=cluster.kubeconfig)
+        check_roles(cluster, Severity.OK)

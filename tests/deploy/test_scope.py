@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from testbed.installation import permissions_page
-from testbed.installation.chart import CONTROLLER, NAMESPACE, SERVE, HelmError, command_line, container, template
+from testbed.installation.chart import CONTROLLER, NAMESPACE, SERVE, command_line, container, template
 from testbed.installation.manifests import DEPLOY, parse
 from testbed.installation.permissions_page import EVERYTHING, TEAM, rules
 from webhook.common.objects.selectors import parse_selector
@@ -52,7 +52,5 @@ def test_core_reads_only_pods_and_services_of_a_team() -> None:
         assert flags >= {"--gossip=none", "--ignore-config-maps", f"--watch-namespaces={TEAM}"}
 
 
-def test_chart_is_not_installed_in_kube_system_and_has_no_quota_if_it_is_already_there() -> None:
-    with pytest.raises(HelmError, match="belongs to Kubernetes"):
-        template(namespace="kube-system")
-    assert "kind: ResourceQuota" not in template("--is-upgrade", namespace="kube-system")
+def test_chart_renders_for_kube_system_without_a_quota() -> None:
+    assert "kind: ResourceQuota" not in template(namespace="kube-system")

@@ -1,22 +1,54 @@
 {{/*
-Grant permissions to a ServiceAccount. Takes root, component, name, account, and two texts with rules: `namespaced` for
-objects in the namespaces of the teams, and optionally `cluster` for cluster-scoped objects.
-
-Without watchNamespaces, one ClusterRole has all rules. With it, each listed namespace gets a Role.
+The table of permissions. A role names templates of _rules.tpl for up to three places: the namespaces of the teams,
+objects without a namespace, and the installation's own namespace.
 */}}
-{{- define "habitat-webhook.grant" -}}
-{{- $namespaces := .root.Values.watchNamespaces | default list }}
-{{- $cluster := trim (.cluster | default "") }}
-{{- $namespaced := trim .namespaced }}
-{{- with $namespaces | empty | ternary (list $namespaced $cluster | compact | join "\n") $cluster }}
-{{- include "habitat-webhook.role" (merge (dict "rules" .) $) }}
+{{- define "habitat-webhook.roles" -}}
+{{- $name := include "habitat-webhook.fullname" . }}
+- {name: {{ $name }}-controller, component: controller, teams: controllerRules, cluster: controllerClusterRules, own: controllerOwnRules}
+{{- if eq .Values.certificates.mode "managed" }}
+- {name: {{ $name }}-certificates, component: controller, cluster: bundleRules, own: certificateRules}
 {{- end }}
-{{- range $namespaced | empty | ternary list $namespaces }}
-{{- include "habitat-webhook.role" (merge (dict "rules" $namespaced "namespace" .) $) }}
+{{- if .Values.rings.watchSecrets }}
+- {name: {{ $name }}-watch-secrets, component: controller, teams: secretRules}
+{{- end }}
+{{- if .Values.follow.enabled }}
+- {name: {{ $name }}-follow, component: controller, teams: followRules}
+{{- end }}
+{{- if .Values.rings.startRollouts }}
+- {name: {{ $name }}-start-rollouts, component: controller, teams: rolloutRules}
+{{- end }}
+{{- if eq (include "habitat-webhook.serveUsesTheAPI" .) "true" }}
+- {name: {{ quote $name }}, component: admission, teams: serveRules, cluster: serveClusterRules, own: serveOwnRules}
 {{- end }}
 {{- end }}
 
-{{/* A role and its binding. Takes root, component, name, account, rules, and for a Role its namespace. */}}
+{{/* The text of some rules. Takes a list of root and the name of their template, which may be empty. */}}
+{{- define "habitat-webhook.rulesOf" -}}
+{{- with last . }}{{ include (print "habitat-webhook." .) (first $) | trim }}{{ end -}}
+{{- end }}
+
+{{/*
+The labels and annotations of a role's Deployment. One annotation has its part of the table, which `habitat-webhook check`
+compares with what the API server allows. The RBAC objects cannot say that, because they may be what is missing.
+*/}}
+{{- define "habitat-webhook.deploymentMetadata" -}}
+{{- $table := dict }}
+{{- range $role := include "habitat-webhook.roles" .root | fromYamlArray }}
+  {{- if eq $role.component $.component }}
+    {{- $places := dict }}
+    {{- range $place, $template := pick $role "teams" "cluster" "own" }}
+      {{- with include "habitat-webhook.rulesOf" (list $.root $template) }}
+        {{- $_ := set $places $place (fromYamlArray .) }}
+      {{- end }}
+    {{- end }}
+    {{- $_ := set $table $role.name $places }}
+  {{- end }}
+{{- end }}
+{{- $annotations := merge (dict "chart.habitat.sh/permissions" (toJson $table)) (.role.deploymentAnnotations | default dict) }}
+{{- include "habitat-webhook.metadata" (merge (dict "annotations" $annotations) .) }}
+{{- end }}
+
+{{/* A role and its binding. Takes root, component, name, rules, and for a Role its namespace. */}}
 {{- define "habitat-webhook.role" -}}
 {{- $kind := .namespace | empty | ternary "ClusterRole" "Role" }}
 ---
@@ -45,7 +77,7 @@ roleRef:
   name: {{ .name }}
 subjects:
   - kind: ServiceAccount
-    name: {{ toYaml .account }}
+    name: {{ include (eq .component "admission" | ternary "habitat-webhook.serveAccount" "habitat-webhook.controllerAccount") .root | toYaml }}
     namespace: {{ .root.Release.Namespace }}
 {{- end }}
 

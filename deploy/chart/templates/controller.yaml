@@ -40,7 +40,7 @@ kind: Deployment
 metadata:
   name: {{ $name }}-controller
   namespace: {{ .Release.Namespace }}
-  {{- include "habitat-webhook.metadata" (merge (dict "annotations" .Values.controller.deploymentAnnotations) $scope) | nindent 2 }}
+  {{- include "habitat-webhook.deploymentMetadata" $scope | nindent 2 }}
 spec:
   replicas: {{ .Values.controller.replicas }}
   selector:

@@ -5,14 +5,7 @@
 {{- if ne .Values.rings.gossip "managed" }}
   {{- $_ := set $scope.settings "HABITAT_WEBHOOK_GOSSIP" .Values.rings.gossip }}
 {{- end }}
-{{- if and .Release.IsInstall (has .Release.Namespace (list "kube-system" "kube-public" "kube-node-lease")) }}
-  {{- fail (printf "the namespace %s belongs to Kubernetes, and has other pods. Install the chart in a namespace of its own, such as habitat-webhook." .Release.Namespace) }}
-{{- end }}
-{{- range .Values.watchNamespaces }}
-  {{- if has . (include "habitat-webhook.excluded" $ | fromYamlArray) }}
-    {{- fail (printf "watchNamespaces has %s, in which no pod is injected: it is kube-system, kube-node-lease, the webhook's own namespace, or in admission.excludedNamespaces. Remove it from one of the lists." .) }}
-  {{- end }}
-{{- end }}
+{{- include "habitat-webhook.checkNamespaces" . }}
 {{- $delay := int .Values.serve.shutdownDelay }}
 {{- $drain := int .Values.serve.drainTimeout }}
 {{- if and (eq .Values.admission.failurePolicy "Fail") (lt (int .Values.serve.replicas) 2) (not .Values.serve.allowSingleReplica) }}
@@ -56,7 +49,7 @@ kind: Deployment
 metadata:
   name: {{ $name }}
   namespace: {{ .Release.Namespace }}
-  {{- include "habitat-webhook.metadata" (merge (dict "annotations" .Values.serve.deploymentAnnotations) $scope) | nindent 2 }}
+  {{- include "habitat-webhook.deploymentMetadata" $scope | nindent 2 }}
 spec:
   replicas: {{ .Values.serve.replicas }}
   selector:

@@ -1,5 +1,7 @@
 # yaml-language-server: $schema=../../policy.schema.json
-# For a cluster that is audited: what runs in production is fixed, and the license must be accepted explicitly.
+# For a cluster that is audited: a service in production keeps its release, and the license must be accepted explicitly.
+# No rule limits the flag --auto-update, which updates the Supervisor itself, and gets only a warning. To prevent every
+# download, also block Builder with a NetworkPolicy.
 apiVersion: policy.habitat.sh/v1
 kind: Policy
 sharedRings: [shared.habitat-infra]

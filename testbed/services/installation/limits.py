@@ -5,9 +5,11 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import json
+import re
 import time
 from collections.abc import Callable, Iterator
 
+from testbed.installation.chart import HelmError, helm
 from testbed.installation.manifests import DEPLOY
 from testbed.installation.rights import ACCOUNT, NAMESPACE, SERVE_ACCOUNT, user_name
 from testbed.services.consumers import consumer, observe, require_undisturbed, start
@@ -168,9 +170,46 @@ def _move(run: Run, name: str) -> None:
         run.record(_measure_change(group, f"{name}/back-to-0.5.0", lambda: product.roll_back(revision)))
 
 
+def _locked_out(run: Run, name: str) -> None:
+    product, cluster, staging = run.product, run.product.cluster, _in_new_namespace(run)
+    with reinstalled(run):
+        group = Group.create(run, Setup(REDIS))
+        revision = product.revision()
+        with contextlib.suppress(HelmError):
+            product.install(None, watching(run.namespace, "stagign"))
+        result = _fail_over(group, f"{name}/typo")
+        result.require(product.revision() == revision, "Helm has begun the upgrade")
+        run.record(result)
+
+        product.install(None, watching(run.namespace, staging.namespace))
+        cluster.kubectl("delete", "namespace", staging.namespace)
+        cluster.kubectl("create", "namespace", staging.namespace)
+        cluster.kubectl("label", "namespace", staging.namespace, *map("=".join, LABELS.items()))
+        web, result = readme_deployment(staging), Result(f"{name}/created-again")
+        web.apply()
+        until("a pod", web.pods)
+        for command in (("status", "-n", staging.namespace), ("doctor",), ("check",)):
+            shown = product.attempt(*command, "-o", "json")
+            is_named = f"in namespace {staging.namespace}, the controller lacks" in shown.stdout
+            result.require(shown.returncode == 1 and is_named, f"{command[0]} is silent\n{shown.stdout}")
+            result.require("within seconds" not in shown.stdout, f"{command[0]} promises a repair\n{shown.stdout}")
+        cure = re.findall("`helm ([^`]+)`", shown.stdout)[0].replace("deploy/", f"{product.tree}/deploy/")
+        helm(*cure.split(), kubeconfig=cluster.kubeconfig)
+        began = time.monotonic()
+        web.wait_for_rollout()
+        result.note = f"the pods were Ready {time.monotonic() - began:.0f} s after the cure"
+        result.require(product.attempt("check").returncode == 0, "check fails after its cure")
+        run.record(result)
+
+
 def exclusive(name: str, function: Callable[[Run, str], None]) -> Scenario:
     operation = f"installation/{name}"
     return Scenario(operation, [operation], lambda run: function(run, operation), exclusive=True)
 
 
-SCENARIOS = [exclusive("limited", _limited), exclusive("core", _core), exclusive("move", _move)]
+SCENARIOS = [
+    exclusive("limited", _limited),
+    exclusive("core", _core),
+    exclusive("move", _move),
+    exclusive("locked-out", _locked_out),
+]

@@ -131,7 +131,11 @@ def test_public_client_of_an_identity_provider_saves_each_renewal(
     def provider(request: Request) -> None:
         form = dict(parse_qsl(request.body.decode()))
         if request.path == "/realm/.well-known/openid-configuration":
-            request.send(200, {"token_endpoint": f"{request.server.url}/token"})
+            request.send(302, {}, Location="/moved")
+        elif request.path == "/moved":
+            request.send(200, {"token_endpoint": f"{request.server.url}/old-token"})
+        elif request.path == "/old-token":
+            request.send(308, {}, Location=f"{request.server.url}/token")
         elif form.get("client_id") == "c" and form["refresh_token"] != "r++":
             request.send(200, {"id_token": id_token(1), "refresh_token": form["refresh_token"] + "+"})
         else:

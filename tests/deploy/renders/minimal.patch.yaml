@@ -10,6 +10,7 @@
 - {op: remove, path: /RoleBinding habitat-webhook}
 - {op: replace, path: /Deployment habitat-webhook-controller/spec/replicas, value: 1}
 - {op: remove, path: /Deployment habitat-webhook-controller/spec/template/spec/priorityClassName}
+- {op: replace, path: /Deployment habitat-webhook/metadata/annotations/chart.habitat.sh~1permissions, value: '{}'}
 - {op: replace, path: /Deployment habitat-webhook/spec/replicas, value: 1}
 - {op: replace, path: /Deployment habitat-webhook/spec/template/spec/automountServiceAccountToken, value: false}
 - {op: remove, path: /Deployment habitat-webhook/spec/template/spec/priorityClassName}

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any, cast
@@ -11,12 +12,14 @@ import pytest
 
 from testbed.samples.pods import patched
 from testbed.samples.ring_pods import injected_pod
+from webhook.admission.policy.policy import Policy
 from webhook.common.names.keys import CONFIG_GENERATION, INJECTED, PEERS
 from webhook.common.runtime import build
 from webhook.diagnosis.check.dry_run import DryRunResult
 from webhook.diagnosis.doctor.examine import Examiner
 from webhook.diagnosis.explain.explanation import compare_with_new_injection
 from webhook.diagnosis.explain.installation_context import DEFAULT_INSTALLATION
+from webhook.diagnosis.explain.installed import shipped_entries
 from webhook.inject import EngineSettings, InjectionContext
 from webhook.inject.membership import LEADER_LABEL
 from webhook.inject.namespaces import Namespace
@@ -95,3 +98,20 @@ def test_hardened_pod_of_0_6_is_named_and_not_restarted_if_it_may_bypass_its_cla
     assert ["#save-the-data" in target.obstacle for target in examiner.restart_targets.values()] == [
         is_held
     ] * is_upgraded
+
+
+@pytest.mark.parametrize("api_version", ["apps/v1", "apps.kruise.io/v1beta1"])
+@pytest.mark.parametrize(("action", "code"), [("enforce", "RefusedAfterUpgrade"), ("warn", "PolicyWouldRefuse")])
+def test_policy_is_tried_on_live_pods_whatever_their_owner(api_version, action, code):
+    rule = {"name": "quick", "action": action, "allow": {"shutdown-timeout": {"max": 40}}}
+    text = json.dumps({"apiVersion": "policy.habitat.sh/v1", "kind": "Policy", "rules": [rule]})
+    installation = replace(DEFAULT_INSTALLATION, policy=Policy.from_bytes(text.encode(), "policy"))
+    pod = injected_pod("web-0")
+    pod["spec"]["terminationGracePeriodSeconds"] = 60
+    owner = {"apiVersion": api_version, "kind": "StatefulSet", "name": "web", "controller": True}
+    pod["metadata"]["ownerReferences"] = [owner]
+    examiner = Examiner(
+        shipped_entries(), installation, {"shop": SHOP}, None, injects_like_webhook=False, version="0.5.0"
+    )
+    examiner.examine_pod(pod)
+    assert [(finding.kind.code, finding.subject) for finding in examiner.findings] == [(code, "StatefulSet/web")]

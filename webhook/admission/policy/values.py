@@ -66,6 +66,11 @@ def _is_number(option: Option) -> bool:
     return option.kind in (kinds.PORT, kinds.SECONDS)
 
 
+def _takes_range(option: Option) -> bool:
+    """Return whether the values are whole numbers. Those that `_is_number` omits also take patterns, as released."""
+    return type(option.kind.parse(option.example)) is int
+
+
 def _is_list(option: Option) -> bool:
     return isinstance(option.default, tuple)
 
@@ -165,10 +170,10 @@ class OptionSet:
     @property
     def schema(self) -> Mapping[str, Any]:
         listed = ListOf(OptionGlob(self.option)).schema
-        return {"anyOf": [listed, _RANGE.schema]} if _is_number(self.option) else listed
+        return {"anyOf": [listed, _RANGE.schema]} if _takes_range(self.option) else listed
 
     def read(self, node: Node, collector: FileProblemCollector) -> ValueSet:
-        if node.kind == "mapping" and _is_number(self.option):
+        if node.kind == "mapping" and _takes_range(self.option):
             value_range: ValueSet | None = _RANGE.read(node, collector)
             return value_range or ValueSet()
         globs = [glob for glob in ListOf(OptionGlob(self.option)).read(node, collector) or () if glob is not None]

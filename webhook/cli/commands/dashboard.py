@@ -18,8 +18,9 @@ from webhook.common.kube.informer import Informer
 from webhook.common.text import PROGRAM
 from webhook.diagnosis.check.checks import replicas
 from webhook.diagnosis.check.snapshot import ClusterSnapshot
+from webhook.diagnosis.cluster.cache import CACHE_SECONDS
 from webhook.diagnosis.cluster.connection import connection_arguments, describe_connection_error
-from webhook.diagnosis.cluster.ring_reader import CACHE_SECONDS, RingOptions, RingReader, open_ring_reader
+from webhook.diagnosis.cluster.ring_reader import RingOptions, RingReader, open_ring_reader
 from webhook.diagnosis.cluster.ring_watcher import RingWatcher
 from webhook.diagnosis.status.report import Presence, RingReport
 from webhook.diagnosis.web.dashboard.events import CONTROLLERS, ControllerEvent, parse_event

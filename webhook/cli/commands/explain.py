@@ -142,6 +142,8 @@ def explain(
         )
         for subject in subjects
     ]
+    if query.namespace_labels is None:  # Other labels could change the result of the test pod, too.
+        explanations = list(map(installation.corrected, explanations))
     notes = [*(f"{text}; use --namespace-labels to override that" for text in assumptions), *installation.notes]
     if installation.version_mismatch:
         notes.append(f"{installation.version_mismatch}: results may differ")

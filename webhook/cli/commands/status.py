@@ -13,7 +13,8 @@ from webhook.cli.output.status_printer import StatusPrinter
 from webhook.common.findings.links import DOCS_URL
 from webhook.common.findings.model import FINDINGS_PAGE
 from webhook.common.text import PROGRAM
-from webhook.diagnosis.cluster.ring_reader import CACHE_SECONDS, RingOptions, RingReader, open_ring_reader
+from webhook.diagnosis.cluster.cache import CACHE_SECONDS
+from webhook.diagnosis.cluster.ring_reader import RingOptions, RingReader, open_ring_reader
 from webhook.diagnosis.cluster.ring_watcher import RingWatcher
 from webhook.diagnosis.formatting import has_errors
 

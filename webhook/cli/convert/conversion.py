@@ -154,7 +154,7 @@ class _Converter:
     def _stateful_set(self, name: str, metadata: Object, template: Object, claim: Object) -> list[Object]:
         """Return the StatefulSet and its Service. All pods start at the same time, as with the operator."""
         spec: Object = {"podManagementPolicy": "Parallel", **self._workload_spec(name, template)}
-        spec["volumeClaimTemplates"] = [claim]
+        spec["volumeClaimTemplates"] = [{"apiVersion": "v1", "kind": "PersistentVolumeClaim", **claim}]
         stateful = {"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": metadata, "spec": spec}
         service = f"{name}-headless"
         if not _SERVICE_NAME.fullmatch(service):

@@ -84,6 +84,8 @@ def render(report: RingReport, style: Style) -> str:
         blocks.append([_unlisted_kinds_line(report.unlisted_kinds)])
     if report.refusals_unchecked:
         blocks.append([f"refusals: not checked, because {', '.join(report.refusals_unchecked)} could not be read"])
+    if report.permissions_unchecked and report.rings:
+        blocks.append(["permissions of the installation: not checked, because that needs an administrator's access"])
     blocks.append([summary])
     text = "\n\n".join(map("\n".join, blocks))
     return text if style.color else click.unstyle(text)

@@ -91,6 +91,12 @@ class CheckCode(FindingKind, Enum):
             f"See {DOCS_URL}/install.md#limit-it-to-some-namespaces"
         ),
     )
+    ROLES = (
+        "roles",
+        Severity.ERROR,
+        "Do the webhook and the controller have their permissions in each namespace?",
+        f"Apply the installation again. See {DOCS_URL}/install.md#restore-its-permissions",
+    )
     CALL = (
         "call",
         Severity.ERROR,

@@ -56,6 +56,15 @@ class PodWarning(WarningKind, Enum):
         "habitat.sh/update-strategy: {strategy} changes packages in running pods",
         "To replace pods instead, [follow a channel](follow-a-channel.md).",
     )
+    SUPERVISOR_UPDATES_ITSELF = (
+        "SupervisorUpdatesItself",
+        "--auto-update replaces the Supervisor in running pods: remove the flag, and build a new image instead",
+        "No rule of the policy limits this flag. A NetworkPolicy that blocks Builder prevents the update.",
+    )
+    REMOVED_SUBCOMMAND = (
+        "RemovedSubcommand",
+        "the args begin with start, and Supervisors since 0.56 exit on that: write run, unless the image is older",
+    )
     UPDATE_CHANNEL_MISSING = (
         "UpdateChannelMissing",
         "habitat.sh/update-strategy without habitat.sh/channel: Supervisor 2 follows base, and 1.6 follows stable",

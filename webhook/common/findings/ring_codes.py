@@ -544,6 +544,21 @@ class RingCode(FindingKind, Enum):
         ),
         "Ask the platform team to add the namespace to the Helm value watchNamespaces.",
     )
+    PERMISSION_MISSING = (
+        "PermissionMissing",
+        Severity.ERROR,
+        "The webhook or the controller lacks a permission, so pods may not start, and leaders may not be replaced.",
+        f"Apply the installation again. See {DOCS_URL}/install.md#restore-its-permissions",
+    )
+    NOT_INJECTED_HERE = (
+        "NotInjectedHere",
+        Severity.ERROR,
+        "Pods ask to be injected, but a test pod shows that the webhook injects none in their namespace.",
+        (
+            "A restart does not help. The namespace is probably not in the Helm value watchNamespaces. Or the webhook "
+            "is down, is not installed, or excludes it. Ask the platform team to run `habitat-webhook check`."
+        ),
+    )
     SERVICE_MISSING = (
         "ServiceMissing",
         Severity.ERROR,

@@ -15,10 +15,10 @@ from dataclasses import replace
 from http import HTTPStatus
 from pathlib import Path
 from typing import Any
-from urllib.parse import quote_plus
+from urllib.parse import quote_plus, urljoin, urlsplit
 
 import yaml
-from urllib3 import make_headers
+from urllib3 import BaseHTTPResponse, make_headers
 from urllib3.exceptions import HTTPError
 
 from webhook.common.kube import transport
@@ -30,6 +30,7 @@ from webhook.common.runtime.files import replace_content
 
 _EXPIRY_MARGIN_SECONDS = 10
 _TIMEOUT_SECONDS = 30.0
+_MAX_REQUESTS = 10
 
 
 def provider_authorization(user: Entry) -> Callable[[], str]:
@@ -82,12 +83,26 @@ class _OidcProvider:
         # Unlike other paths of a kubeconfig, this one is relative to the working directory.
         ca = self._settings.reader("idp-certificate-authority", Path())()
         try:
-            with transport.api_client(transport.Server(url), Certificates(ca)).rest_client.pool_manager as connections:
-                response = connections.request(method, url, timeout=_TIMEOUT_SECONDS, **options)
+            response = _follow_redirects(method, url, Certificates(ca), options)
             content = response.json() if response.status == HTTPStatus.OK else {}
         except (HTTPError, OSError, ValueError) as error:
             raise _no_token(self._settings, type(error).__name__) from None  # The error's text may contain a token.
         return response.status, content if isinstance(content, dict) else {}
+
+
+def _follow_redirects(method: str, url: str, certificates: Certificates, options: dict[str, Any]) -> BaseHTTPResponse:
+    """Send a request as Go's client does (net/http/client.go, `redirectBehavior`). Each host has its own proxy."""
+    for _ in range(_MAX_REQUESTS):
+        with transport.api_client(transport.Server(url), certificates).rest_client.pool_manager as connections:
+            response: BaseHTTPResponse = connections.request(method, url, timeout=_TIMEOUT_SECONDS, **options)
+        if not (location := response.get_redirect_location()):
+            break
+        if response.status not in (HTTPStatus.TEMPORARY_REDIRECT, HTTPStatus.PERMANENT_REDIRECT):
+            method, options = "GET", {}
+        previous, url = url, urljoin(url, location)
+        if urlsplit(url).netloc != urlsplit(previous).netloc:
+            options = {name: value for name, value in options.items() if name != "headers"}
+    return response
 
 
 def _has_expired(token: str, *, can_renew: bool) -> bool:

@@ -14,12 +14,14 @@ from webhook.common.findings.certificate_codes import CertificateCode
 from webhook.common.findings.check_codes import MIN_KUBERNETES_MINOR, CheckCode
 from webhook.common.findings.links import DOCS_URL
 from webhook.common.findings.model import Severity
+from webhook.common.kube.errors import none_on_status
 from webhook.common.objects.raw import mapping, sequence
 from webhook.common.runtime.build import commit, version_text
 from webhook.common.text import join_clauses, join_names, pluralize, truncate
+from webhook.diagnosis.access import Permission, find_lockouts
 from webhook.diagnosis.check.dry_run import DryRunOutcome
 from webhook.diagnosis.check.framework import CheckResult, check, failed, note, passed
-from webhook.diagnosis.check.snapshot import ClusterSnapshot, Permission
+from webhook.diagnosis.check.snapshot import ClusterSnapshot
 from webhook.diagnosis.explain.entries import LABEL, watched_namespaces
 from webhook.diagnosis.explain.installed import arguments, pod_spec, policy_source, version_of
 from webhook.diagnosis.explain.matching import ApiRequest, rules_match
@@ -58,6 +60,7 @@ def permissions(snapshot: ClusterSnapshot) -> CheckResult:
         Permission("list", ADMISSION_GROUP, "validatingadmissionpolicybindings"),
         Permission("list", "apps", "deployments"),
         Permission("list", "", "namespaces"),
+        Permission("create", "authorization.k8s.io", "subjectaccessreviews"),
         Permission("get", "", "secrets", snapshot.namespace),
         Permission("get", "", "configmaps", snapshot.namespace),
         Permission("create", "", "pods", snapshot.test_namespace),
@@ -200,6 +203,24 @@ def namespaces(snapshot: ClusterSnapshot) -> CheckResult:
     return passed(f"it watches {join_names(sorted(watched))}, and no other namespace uses it")
 
 
+@check(CheckCode.ROLES)
+def roles(snapshot: ClusterSnapshot) -> CheckResult:
+    if not snapshot.roles:
+        return note("not checked, because no Deployment of the installation names a ServiceAccount")
+    lockouts = find_lockouts(snapshot.client, snapshot.roles, None)
+    deleted = _deleted_namespaces(snapshot, {lockout.namespace for lockout in lockouts} - {""})
+    remove = f"Remove {join_names(deleted)} from watchNamespaces, or create what is missing." if deleted else ""
+    if serious := [lockout for lockout in lockouts if lockout.namespace not in deleted]:
+        advice = f"{remove} {serious[0].role.cure}".lstrip()
+        return failed(join_clauses([lockout.message for lockout in serious]), advice)
+    if deleted:
+        return note(f"watchNamespaces has namespaces that do not exist: {join_names(deleted)}", remove)
+    if any(role.table is None for role in snapshot.roles):
+        return note("the Deployments do not list their permissions, so only those for pods were checked", "Upgrade it.")
+    count = sum(len(list(role.grants(None))) for role in snapshot.roles)
+    return passed(f"the API server allows the installation all {count} actions that it needs")
+
+
 @check(CheckCode.CALL)
 def call(snapshot: ClusterSnapshot) -> CheckResult:
     dry_run = snapshot.dry_run
@@ -244,9 +265,18 @@ CHECKS = (
     admission_policies,
     policy,
     namespaces,
+    roles,
     call,
     versions,
 )
+
+
+def _deleted_namespaces(snapshot: ClusterSnapshot, names: set[str]) -> list[str]:
+    """Return those of some namespaces that are gone or terminating. They have no work that a role could miss."""
+    if not names:
+        return []
+    listed = list_objects(snapshot.client, "/api/v1/namespaces", fields="status.phase=Active", metadata_only=True)
+    return none_on_status(lambda: sorted(names - {raw["metadata"]["name"] for raw in listed}), 403) or []
 
 
 def _guarded_resources(controller: Mapping[str, Any]) -> Iterator[str]:

@@ -8,9 +8,10 @@ from webhook.common.findings.check_codes import CheckCode
 from webhook.common.findings.links import DOCS_URL
 from webhook.common.kube.errors import ApiError
 from webhook.common.objects.raw import mapping, sequence
+from webhook.diagnosis.access import Permission
 from webhook.diagnosis.check.checks import ADMISSION_GROUP, api_server, clock
 from webhook.diagnosis.check.framework import CheckResult, check, failed, note, passed
-from webhook.diagnosis.check.snapshot import ClusterSnapshot, Permission
+from webhook.diagnosis.check.snapshot import ClusterSnapshot
 from webhook.diagnosis.explain.entries import KINDS
 from webhook.diagnosis.explain.installed import SHIPPED, version_of
 from webhook.diagnosis.queries import list_objects

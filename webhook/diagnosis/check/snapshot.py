@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 from functools import cached_property
-from typing import Any, NamedTuple
+from typing import Any
 
 from webhook.admission.policy.policy import Policy
 from webhook.admission.policy.reader import PolicyError
@@ -14,6 +14,7 @@ from webhook.common.kube.client import Client
 from webhook.common.kube.errors import none_on_status
 from webhook.common.objects.raw import mapping
 from webhook.common.runtime.build import is_same_build
+from webhook.diagnosis.access import InstalledRole, Permission
 from webhook.diagnosis.certificates import CertificateReport, examine_certificates
 from webhook.diagnosis.check.dry_run import DryRunResult, create_test_pod
 from webhook.diagnosis.explain import installed
@@ -27,18 +28,6 @@ from webhook.inject.namespaces import Namespace
 _DEFAULT_NAMESPACE = "habitat-webhook"
 
 Object = dict[str, Any]
-
-
-class Permission(NamedTuple):
-    """An action on a resource. An empty namespace means the whole cluster."""
-
-    verb: str
-    group: str
-    resource: str
-    namespace: str = ""
-
-    def __str__(self) -> str:
-        return f"{self.verb} {self.resource}" + (f" in {self.namespace}" if self.namespace else "")
 
 
 class ClusterSnapshot:
@@ -83,6 +72,12 @@ class ClusterSnapshot:
     def controller(self) -> Object | None:
         """The controller's Deployment, if it exists."""
         return self._find_deployment(installed.CONTROLLER_SELECTOR)
+
+    @cached_property
+    def roles(self) -> list[InstalledRole]:
+        """The roles that have a Deployment with a ServiceAccount."""
+        roles = (InstalledRole("controller", self.controller or {}), InstalledRole("webhook", self.admission or {}))
+        return [role for role in roles if role.account]
 
     @cached_property
     def namespace(self) -> str:

@@ -3,21 +3,24 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from webhook import __version__
 from webhook.admission.policy.reader import PolicyError
+from webhook.common.findings.doctor_codes import DoctorCode
 from webhook.common.findings.links import DOCS_URL
+from webhook.common.findings.ring_codes import RingCode
 from webhook.common.kube.client import Client
 from webhook.common.kube.errors import ApiError
 from webhook.common.runtime.build import commit, version_text
 from webhook.common.runtime.errors import CommandError
-from webhook.diagnosis.check.dry_run import NOT_RUN, DryRunResult
+from webhook.diagnosis.check.dry_run import NOT_RUN, DryRunOutcome, DryRunResult
 from webhook.diagnosis.check.snapshot import ClusterSnapshot
 from webhook.diagnosis.cluster.connection import (
     api_errors,
 )
 from webhook.diagnosis.explain.entries import LABEL, WebhookEntry
+from webhook.diagnosis.explain.explanation import Explanation, Result
 from webhook.diagnosis.explain.installation_context import DEFAULT_INSTALLATION, InstallationContext
 from webhook.diagnosis.explain.installed import shipped_entries, version_of
 
@@ -40,6 +43,18 @@ class Installation:
 
     version: str = ""
     """The version of the running webhook, or "" if it is unknown."""
+
+    is_assumed: bool = False
+    """Whether the entries are those of a default installation, because the real ones could not be read."""
+
+    def corrected(self, explanation: Explanation) -> Explanation:
+        """Return an explanation without the injection that it expects, if the test pod disproves the assumptions."""
+        is_disproved = self.is_assumed and self.dry_run.outcome is DryRunOutcome.UNCHANGED
+        is_expected = explanation.result is Result.INJECTED or explanation.code == DoctorCode.SLIPPED_THROUGH.code
+        if not (is_disproved and is_expected and explanation.subject.namespace == self.dry_run.namespace):
+            return explanation
+        kind, message = RingCode.NOT_INJECTED_HERE, f"A test pod in namespace {self.dry_run.namespace} is not injected."
+        return replace(explanation, result=Result.LEFT_ALONE, code=kind.code, message=message, advice=kind.advice)
 
     @property
     def version_mismatch(self) -> str:
@@ -66,7 +81,7 @@ def read_installation(client: Client, test_namespace: str = "", *, assume_defaul
                 "you lack permission to list webhook configurations, so an installation with default settings and "
                 "without a policy is assumed; use --webhooks FILE and --policy FILE to override that"
             )
-            return Installation(shipped_entries(), DEFAULT_INSTALLATION, notes=(note,))
+            return Installation(shipped_entries(), DEFAULT_INSTALLATION, (note,), snapshot.dry_run, is_assumed=True)
     if not snapshot.configurations:
         raise CommandError(
             f"habitat-webhook is not installed in this cluster: no webhook configuration has the label {LABEL}. "

@@ -2,17 +2,15 @@
 
 from __future__ import annotations
 
-import time
 from collections import defaultdict
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from contextlib import AbstractContextManager, contextmanager, suppress
 from dataclasses import dataclass, replace
 from functools import cache, partial
 from itertools import islice
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
-from webhook.common.findings.model import Finding
 from webhook.common.kube.client import Client
 from webhook.common.kube.errors import ApiError, none_on_status
 from webhook.common.kube.paths import path_to
@@ -24,18 +22,20 @@ from webhook.common.objects.selectors import Selector, SelectorError, parse_sele
 from webhook.common.runtime.errors import CommandError
 from webhook.controller.follow.rollout import KINDS
 from webhook.diagnosis.channels import FollowerStatus
+from webhook.diagnosis.cluster.cache import CACHE_SECONDS, ResponseCache
 from webhook.diagnosis.cluster.connection import api_errors, connect
 from webhook.diagnosis.cluster.pod_logs import MAX_LOGS, ObservedPod, PodLogs
+from webhook.diagnosis.cluster.reach import InstallationReach
 from webhook.diagnosis.cluster.refusals import NO_REFUSALS, read_refusals
-from webhook.diagnosis.explain import entries
 from webhook.diagnosis.explain.resources import BY_KIND
-from webhook.diagnosis.queries import collection_path, labeled_namespaces, list_objects, read_namespace, server_time
+from webhook.diagnosis.queries import collection_path, list_objects, read_namespace, server_time
 from webhook.diagnosis.status import leader_services
 from webhook.diagnosis.status.causes import UnreadyReason
 from webhook.diagnosis.status.clustered import MembersServices
 from webhook.diagnosis.status.examine import build_report, managed_keys, rings_with_unknown_peers
 from webhook.diagnosis.status.failed_creates import failed_create_findings
 from webhook.diagnosis.status.leaders import has_majority_on_one_node
+from webhook.diagnosis.status.lockouts import with_lockouts
 from webhook.diagnosis.status.mounts import Mount, reason_from_mounts
 from webhook.diagnosis.status.network_policies import with_policy_names
 from webhook.diagnosis.status.outages import visible_outages
@@ -45,7 +45,6 @@ from webhook.diagnosis.status.reported import flagged_pods
 from webhook.diagnosis.status.safeguards import read_safeguards
 from webhook.diagnosis.status.services import BindTarget, Budgets, Evidence
 from webhook.diagnosis.status.startup import BLOCKED_GRACE_SECONDS, unready_container
-from webhook.diagnosis.status.unwatched import unwatched_findings
 from webhook.diagnosis.status.update_strategy import Strategies, UpdateStrategy, has_strategy, successors
 from webhook.diagnosis.variables import ABSENT, Values, read_values
 from webhook.inject.membership import RING_LABEL
@@ -58,9 +57,6 @@ from webhook.rings.core.pods import SELECTOR, RingPod, full_name
 SELECTORS = (SELECTOR, f"{RING_LABEL},!{SELECTOR}")
 """Select injected pods, and other pods with the ring label. Two are needed because selectors have no "or"."""
 
-CACHE_SECONDS = 5.0
-"""How long the objects that are not watched are cached: Secrets, nodes, disruption budgets and workloads."""
-
 _MAX_NODES = 50
 _MAX_MOUNT_CHECKS = 20
 _MAX_BOUND_SERVICES = 100
@@ -68,7 +64,6 @@ _MAX_CONFIG_SOURCES = 500
 _MAX_SINGLE_SECRET_READS = 3
 """Up to this many Secrets are read individually, which needs fewer permissions than a list."""
 
-T = TypeVar("T")
 Object = dict[str, Any]
 
 
@@ -97,7 +92,8 @@ class RingReader:
     def __init__(self, client: Client, options: RingOptions) -> None:
         self.client = client
         self.scope = Scope("" if options.all_namespaces else options.namespace or client.namespace, options.shared)
-        self._cache: dict[object, tuple[float, Any]] = {}
+        self._cached = ResponseCache(CACHE_SECONDS).get
+        self._reach = InstallationReach(client, self.scope)
         self._logs = PodLogs(client)
 
     def read(self) -> RingObjects:
@@ -125,24 +121,13 @@ class RingReader:
         report = build_report(pods, objects.services, secrets, scope, evidence)
         labels = {full_name(pod.member): pod.safeguards.labels for pod in objects.pods if pod.safeguards}
         failed_creates = failed_create_findings(refusals.creates, pods, evidence.now)
-        return replace(
+        report = replace(
             report,
             rings=tuple(with_policy_names(ring, labels, self._network_policies) for ring in report.rings),
-            workload_findings=(*self._unwatched(pods), *failed_creates, *refusals.followers),
+            workload_findings=(*self._reach.unwatched(pods), *failed_creates, *refusals.followers),
             refusals_unchecked=refusals.unchecked,
         )
-
-    def _unwatched(self, pods: Iterable[RingPod]) -> Iterator[Finding]:
-        """Report the namespaces that watchNamespaces leaves out, if the user may list webhook configurations."""
-        if watched := self._cached("watched", self._read_watched, None):
-            labeled: list[str] = self._cached("labeled", partial(labeled_namespaces, self.client), [])
-            shared = () if self.scope.namespace else self.scope.shared_rings or ()
-            yield from unwatched_findings(watched, pods, filter(self.scope.includes, labeled), shared)
-
-    def _read_watched(self) -> frozenset[str] | None:
-        kind = "MutatingWebhookConfiguration"
-        listed = list_objects(self.client, entries.KINDS[kind], entries.LABEL)
-        return entries.watched_namespaces(entries.webhook_entries(raw | {"kind": kind} for raw in listed))
+        return with_lockouts(report, self._reach.lockouts(pods))
 
     def _gather_evidence(self, objects: RingObjects) -> Evidence:
         now, pods = self.now, [pod.member for pod in objects.pods]
@@ -384,22 +369,6 @@ class RingReader:
         """Return whether the ring has, or may have, pods in other namespaces."""
         labels = f"{RING_LABEL}={ring}"
         return self._cached(ring, lambda: bool(next(self.client.list("/api/v1/pods", labels=labels, limit=1))[0]), True)
-
-    def _cached(self, key: object, fetch: Callable[[], T], default: T, on_status: dict[int, T] | None = None) -> T:
-        """Return a recently fetched value, or fetch it again.
-
-        `on_status` gives the value that an HTTP error status stands for. After any other error, the previous value is
-        kept, or `default` if there is none.
-        """
-        value: T
-        fetched_at, value = self._cache.get(key, (float("-inf"), default))
-        if time.monotonic() - fetched_at >= CACHE_SECONDS:
-            try:
-                value = fetch()
-            except ApiError as error:
-                value = (on_status or {}).get(error.status, value)
-            self._cache[key] = time.monotonic(), value
-        return value
 
     def _pod_list_errors(self) -> AbstractContextManager[None]:
         """Turn an ApiError about pods or Services into a CommandError."""

@@ -14,7 +14,7 @@ from webhook.common.findings.ring_codes import RingCode
 from webhook.common.names.keys import PREFIX, WRITTEN
 from webhook.common.names.rings import open_rings
 from webhook.common.objects.owners import Workload
-from webhook.common.objects.raw import annotations_of, controller_of, mapping, sequence
+from webhook.common.objects.raw import annotations_of, controller_of, mapping, sequence, string
 from webhook.common.runtime.build import is_same_build, version_text
 from webhook.common.text import closest_match, join_names, quote_value
 from webhook.controller.detection.slipped_through import has_slipped_through, is_live, requests_injection
@@ -35,10 +35,9 @@ from webhook.inject.annotations.problems import Problem
 from webhook.inject.namespaces import Namespace
 from webhook.inject.record import InjectionRecord
 from webhook.inject.workloads import KubeObject
-from webhook.rings.core.pod_parser import pod_owner
 
 _ADVISES_RESTART = (DoctorCode.SLIPPED_THROUGH, DoctorCode.STALE, DoctorCode.RESTART_ERASES_FILES)
-_WORKLOAD_KINDS = {resource.kind for resource in RESOURCES} - {POD.kind}
+_WORKLOAD_KINDS = {(resource.group, resource.kind) for resource in RESOURCES if resource is not POD}
 """The kinds whose pod templates are examined. The annotations of their pods do not have to be examined again."""
 
 Object = Mapping[str, Any]
@@ -97,13 +96,14 @@ class Examiner:
             return
         workload = Workload.of_pod(metadata)
         namespace = workload.namespace
-        if pod_owner(metadata).kind not in _WORKLOAD_KINDS:
+        if is_top_level(pod):
             self._find_unknown_annotations(pod, f"Pod/{metadata.get('name')}", namespace)
-            typed = {"apiVersion": "v1", "kind": "Pod", **pod}
-            self._preview_policy(Subject(str(workload), POD, typed, typed, namespace, stored=True))
+        # A template does not show what other webhooks add to its pods.
+        typed = {"apiVersion": "v1", "kind": "Pod", **pod}
+        self._preview_policy(Subject(str(workload), POD, typed, typed, namespace, stored=True))
         if restart_erases_files(pod):
             self._report_erased_files(pod, workload)
-        if diagnosis := self._diagnose_pod({"apiVersion": "v1", "kind": "Pod", **pod}, namespace):
+        if diagnosis := self._diagnose_pod(typed, namespace):
             code, message = diagnosis
             if not (code is DoctorCode.OTHER_VERSION and restart_erases_files(pod)):  # It would advise no action.
                 self._add(code, message, str(workload), namespace).append(str(metadata["name"]))
@@ -252,7 +252,8 @@ class Examiner:
 
 def is_top_level(workload: Object) -> bool:
     """Return whether a workload is not just part of another one, as a ReplicaSet is of its Deployment."""
-    return controller_of(workload).get("kind") not in _WORKLOAD_KINDS
+    owner = controller_of(workload)
+    return (string(owner, "apiVersion").rpartition("/")[0], owner.get("kind")) not in _WORKLOAD_KINDS
 
 
 def _is_idle(workload: Object) -> bool:

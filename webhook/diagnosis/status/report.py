@@ -211,6 +211,9 @@ class RingReport:
     refusals_unchecked: tuple[str, ...] = ()
     """The resources that could not be read to find what the API server refuses, such as "events"."""
 
+    permissions_unchecked: bool = False
+    """Whether the user may not find out if the installation has its permissions."""
+
     @property
     def all_findings(self) -> list[Finding]:
         """The findings about all rings, followed by those about pods in no ring, and about workloads."""

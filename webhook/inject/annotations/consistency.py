@@ -226,6 +226,10 @@ def _add_warnings(
         warn(PodWarning.UPDATES_IN_PLACE, strategy=options.update_strategy)
         if options.channel is None and "--channel" not in container.command.flags:
             warn(PodWarning.UPDATE_CHANNEL_MISSING)
+    if "--auto-update" in container.command.flags or "--auto-update" in container.command.wrapper_flags:
+        collector.advise(PodWarning.SUPERVISOR_UPDATES_ITSELF)
+    if container.command.subcommand == "start" and not container.command.has_wrapper:  # A script may have its own word.
+        collector.advise(PodWarning.REMOVED_SUBCOMMAND)
     if options.discovery in ("external", "none") and sources.get("ring") == POD:
         warn(PodWarning.RING_IGNORED, discovery=options.discovery)
     if options.event_stream_url is None:

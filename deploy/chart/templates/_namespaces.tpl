@@ -1,0 +1,46 @@
+{{/*
+Refuse namespaces with which the installation cannot work. Under `helm template`, `lookup` finds nothing, not even
+kube-system, and every release looks new (helm, pkg/engine/funcs.go). So only the values are checked there.
+*/}}
+{{- define "habitat-webhook.checkNamespaces" -}}
+{{- if and .Release.IsInstall (has .Release.Namespace (list "kube-system" "kube-public" "kube-node-lease")) }}
+  {{- $isInstalled := lookup "apps/v1" "Deployment" .Release.Namespace (include "habitat-webhook.fullname" .) }}
+  {{- if and (lookup "v1" "Namespace" "" "kube-system") (not $isInstalled) }}
+    {{- fail (printf "the namespace %s belongs to Kubernetes, and has other pods. Install the chart in a namespace of its own, such as habitat-webhook." .Release.Namespace) }}
+  {{- end }}
+{{- end }}
+{{- range .Values.watchNamespaces }}
+  {{- if has . (include "habitat-webhook.excluded" $ | fromYamlArray) }}
+    {{- fail (printf "watchNamespaces has %s, in which no pod is injected: it is kube-system, kube-node-lease, the webhook's own namespace, or in admission.excludedNamespaces. Remove it from one of the lists." .) }}
+  {{- end }}
+{{- end }}
+{{- /* A parent chart may create the namespaces in the same release. */}}
+{{- if not (contains "/charts/" .Template.BasePath) }}
+  {{- with include "habitat-webhook.missingNamespaces" . }}
+    {{- fail (printf "watchNamespaces has namespaces that do not exist, or are being deleted: %s. Helm could not create their Roles, and might leave the controller without its permissions. Correct the list, or create the namespaces first." .) }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The namespaces of watchNamespaces that are known not to accept a Role, separated by commas. */}}
+{{- define "habitat-webhook.missingNamespaces" -}}
+{{- $missing := list }}
+{{- range .Values.watchNamespaces }}
+  {{- if ne (lookup "v1" "Namespace" "" . | dig "status" "phase" "") "Active" }}
+    {{- $missing = append $missing . }}
+  {{- end }}
+{{- end }}
+{{- if $missing }}
+  {{- range regexSplit "(?m)^---" (include (print .Template.BasePath "/extra.yaml") .) -1 }}
+    {{- $document := fromYaml . | default dict }}
+    {{- range $document.items | default (list $document) }}
+      {{- if eq (toString .kind) "Namespace" }}
+        {{- $missing = without $missing .metadata.name }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+{{- if $missing }}
+  {{- if lookup "v1" "Namespace" "" "kube-system" }}{{ join ", " $missing }}{{ end }}
+{{- end }}
+{{- end }}
