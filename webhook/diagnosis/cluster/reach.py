@@ -54,7 +54,8 @@ class InstallationReach:
             shared = () if self._scope.namespace else self._scope.shared_rings or ()
             yield from unwatched_findings(watched, pods, filter(self._scope.includes, labeled), shared)
         elif watched is None and self._scope.namespace:
-            yield from self._reviews.get("uninjected", lambda: list(self._uninjected(self._scope.namespace)), [])
+            found: list[Finding] = self._reviews.get("pods", lambda: list(self._uninjected(self._scope.namespace)), [])
+            yield from found
 
     def _read_watched(self) -> frozenset[str] | None:
         kind = "MutatingWebhookConfiguration"
