@@ -12,7 +12,7 @@ from webhook.common.names.keys import PREFIX, SWITCHOVER
 from webhook.common.text import join_names, quote_value
 from webhook.rings.core.pods import LEADS, RingPod
 from webhook.rings.leaders.evidence.status import can_lead
-from webhook.rings.leaders.record import Copy, Record
+from webhook.rings.leaders.record import Copy, Followers, Record
 from webhook.rings.leaders.switchover import ANY, Refusal, forced
 
 
@@ -74,6 +74,16 @@ def check_request(leader: RingPod, target: str, pods: Collection[RingPod]) -> No
         )
     elif target not in ready:
         raise SwitchoverError(Refusal.TARGET_NOT_READY.explanation + choices)
+
+
+def describe_unseen_lag(target: str, record: Record | None) -> str:
+    """Return a warning about a named successor, or "" if the record shows that the controller compares positions."""
+    if record and (record.synchronous or record.min_position or record.followers is Followers.PASSIVE):
+        return ""
+    return (
+        f"the controller cannot see whether {target} has caught up, unless its package prints a position. The writes "
+        f"that it has not received yet are lost. See {DOCS_URL}/leaders.md#switch-over"
+    )
 
 
 def forced_target(name: str, workload: Sequence[RingPod], pods: Collection[RingPod]) -> RingPod:

@@ -75,7 +75,16 @@ def cause_of_loss(facts: Facts, loss: Loss) -> LostWrite | None:
         return LostWrite.NEVER_READY if remaining else LostWrite.NO_COPY
     if is_reported and not any(last.entry in copy.entries for copy in remaining) and _is_tie(facts, loss, remaining):
         return LostWrite.OLDER_COPY
-    return None
+    return LostWrite.NAMED_LAGGING if _was_named_while_lagging(facts, loss) else None
+
+
+def _was_named_while_lagging(facts: Facts, loss: Loss) -> bool:
+    """Return whether a switchover to the new leader was requested, and nothing could show that it lacked a write."""
+    if facts.package.synchronous or facts.package.prints_position:
+        return False
+    was_named = facts.during(loss.last.time - HOLD_SECONDS, loss.time, {"switch_over"}, loss.leader)
+    was_lagging = facts.during(loss.write.time, loss.write.time + REPLICATION_SECONDS, {"lag"}, loss.leader)
+    return bool(was_named and was_lagging)
 
 
 def _cause_in_replication(facts: Facts, loss: Loss, remaining: list[Copy]) -> LostWrite | None:

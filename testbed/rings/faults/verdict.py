@@ -25,6 +25,7 @@ class LostWrite(Enum):
     RETURNED = "asynchronous: a leader was back from a crash or a cut just as it was being replaced"
     UNNOTICED_LAG = "asynchronous: the successor had fallen behind, and the controller could not know that yet"
     DELETED_ALONE = "asynchronous: the last writes of a leader that was deleted while no follower was Ready"
+    NAMED_LAGGING = "asynchronous: a person named a lagging follower in a switchover, and it prints no position"
     NO_COPY = "every copy had ended (DataLost)"
     NEVER_READY = "the only remaining copy had never been Ready (DataLost)"
     OLDER_COPY = "the controller could not tell which of the older copies was the best (DataLost)"

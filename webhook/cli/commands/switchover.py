@@ -38,6 +38,7 @@ from webhook.diagnosis.switchover import (
     check_request,
     current_leader,
     describe_loss,
+    describe_unseen_lag,
     forced_target,
     in_same_group,
     successor,
@@ -132,6 +133,8 @@ def switchover(
                 leader = current_leader(workload_pods, pods)
                 check_request(leader, target, pods)
                 _warn_about_replication(client, leader, confirm=sys.stdin.isatty())
+                if target != ANY and not leader.stateless:
+                    _warn(describe_unseen_lag(target, _read_record(client, leader)))
                 _switch_over(client, watch, leader, target, timeout)
         except SwitchoverError as error:
             echo(f"{click.style('error:', fg='red')} {escape_controls(f'{kind}/{name}: {error}')}", err=True)
@@ -151,6 +154,11 @@ def _parse_workload(words: tuple[str, ...]) -> tuple[str, str]:
     return resource.kind if resource else word, name
 
 
+def _warn(text: str) -> None:
+    if text:
+        echo(f"{click.style('warning:', fg='yellow')} {escape_controls(text)}", err=True)
+
+
 def _warn_about_replication(client: Client, pod: RingPod, *, confirm: bool) -> bool:
     """Warn unless readiness checks replication in a pod's group, and return whether it does.
 
@@ -160,7 +168,7 @@ def _warn_about_replication(client: Client, pod: RingPod, *, confirm: bool) -> b
         risk = replication_risk(none_on_status(lambda: client.get(pod.path), 404) or {})
     if risk is None:
         return True
-    echo(f"{click.style('warning:', fg='yellow')} {escape_controls(f'{risk.message}. {risk.advice}')}", err=True)
+    _warn(f"{risk.message}. {risk.advice}")
     if confirm and risk.kind is RingCode.PLAN_FAILS and not click.confirm("Change the leader anyway?", err=True):
         raise SwitchoverError("The leader stays, because you did not confirm.")
     return False
