@@ -31,7 +31,8 @@ from webhook.common.names.rings import Ring
 from webhook.common.runtime.settings import flag
 from webhook.controller.settings import ControllerSettings
 from webhook.rings.core import service
-from webhook.rings.reporting.health import RingHealth, to_text
+from webhook.rings.reporting.health import RingHealth
+from webhook.rings.reporting.health_json import to_text
 
 _PODS_FILE = "pods.json.xz"
 _POLICY = "apiVersion: policy.habitat.sh/v1\nkind: Policy\nrules: [{name: all, defaults: {channel: stable}}]\n"

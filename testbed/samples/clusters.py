@@ -16,7 +16,8 @@ from webhook.diagnosis.web.dashboard.events import ControllerEvent
 from webhook.diagnosis.web.dashboard.picture import PageContext, build_picture
 from webhook.rings.core import service
 from webhook.rings.core.pods import RingPod
-from webhook.rings.reporting.health import RingHealth, to_text
+from webhook.rings.reporting.health import RingHealth
+from webhook.rings.reporting.health_json import to_text
 
 NAMES = ("shop", "payments", "search", "billing", "stock", "mail", "login", "reports", "media", "web")
 

@@ -17,7 +17,8 @@ from webhook.rings.core import service
 from webhook.rings.core.pod_parser import ring_pod
 from webhook.rings.leaders import record
 from webhook.rings.reporting import service_state
-from webhook.rings.reporting.health import NameSample, RingHealth, to_text
+from webhook.rings.reporting.health import NameSample, RingHealth
+from webhook.rings.reporting.health_json import to_text
 from webhook.rings.reporting.service_state import CrashingPods, GroupSummary
 
 PORT = {"ports": [{"containerPort": 6379}]}

@@ -24,7 +24,8 @@ from webhook.packages.images.follow_record import FollowRecord
 from webhook.rings.core import service
 from webhook.rings.core.pod_parser import ring_pod
 from webhook.rings.core.pods import RingPod
-from webhook.rings.reporting.health import NameSample, RingHealth, to_text
+from webhook.rings.reporting.health import NameSample, RingHealth
+from webhook.rings.reporting.health_json import to_text
 
 HEALTH = RingHealth(3, {"redis.default": "cache-1"}, external=NameSample(1, ("192.168.0.7",)))
 STYLE = Style(now=NOW.timestamp())

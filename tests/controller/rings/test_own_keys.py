@@ -24,8 +24,9 @@ from webhook.rings.gossip.reported import Election, ReportedState
 from webhook.rings.gossip.rumors import ElectionRumor
 from webhook.rings.messages import Message, MessageKind
 from webhook.rings.observation.supervisors import LiveSupervisor
-from webhook.rings.reporting.health import KeyProblem, from_text
+from webhook.rings.reporting.health import KeyProblem
 from webhook.rings.reporting.health_findings import health_findings
+from webhook.rings.reporting.health_json import from_text
 from webhook.rings.rounds.result import RoundResult
 
 OLD, NEW = RingKey("ours-20250101000000", bytes(range(32))), RingKey("ours-20260101000000", bytes(range(32, 64)))

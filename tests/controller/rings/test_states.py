@@ -23,8 +23,9 @@ from webhook.rings.observation.client import ProbeError
 from webhook.rings.observation.crash_loops import CrashLoop
 from webhook.rings.observation.supervisors import LiveSupervisor
 from webhook.rings.reporting import service_state
-from webhook.rings.reporting.health import NameSample, RingHealth, from_text, to_text
+from webhook.rings.reporting.health import NameSample, RingHealth
 from webhook.rings.reporting.health_findings import health_findings
+from webhook.rings.reporting.health_json import from_text, to_text
 from webhook.rings.reporting.service_state import CrashingPods, GroupSummary
 from webhook.rings.rounds.result import RoundResult
 

@@ -19,7 +19,8 @@ from webhook.rings.core import service
 from webhook.rings.leaders import record
 from webhook.rings.leaders.record import Copy, Obstacle, Origin, Phase, Record
 from webhook.rings.observation.client import ProbeError
-from webhook.rings.reporting.health import NameSample, RingHealth, to_text
+from webhook.rings.reporting.health import NameSample, RingHealth
+from webhook.rings.reporting.health_json import to_text
 
 LATER = NOW.timestamp() + 600
 GROUP = "web.default"

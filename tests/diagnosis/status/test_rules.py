@@ -19,7 +19,8 @@ from webhook.rings.core.pod_parser import ring_pod
 from webhook.rings.core.pods import RingPod
 from webhook.rings.newcomers.applied import AppliedSummary
 from webhook.rings.observation.client import ProbeError
-from webhook.rings.reporting.health import NameSample, RingHealth, to_text
+from webhook.rings.reporting.health import NameSample, RingHealth
+from webhook.rings.reporting.health_json import to_text
 
 HERE, EVERYWHERE = Scope("shop"), Scope()
 KEY = ("shop", "habitat-ring-default-key")

@@ -191,7 +191,7 @@ def test_leader_that_answers_needs_no_time_to_step_down() -> None:
 
 
 def test_time_to_step_down_counts_from_the_last_answer() -> None:
-    assert seconds_left(silent(1, 9), doubted_since=NOW) == STEP_DOWN - 9
+    assert seconds_left(silent(1, 9), suspected_since=NOW) == STEP_DOWN - 9
 
 
 def test_fenced_leader_needs_no_time_to_step_down() -> None:
@@ -207,7 +207,7 @@ def test_service_without_a_supervisor_is_no_longer_awaited_when_its_node_is_lost
 
 
 def test_time_counts_from_the_suspicion_if_the_members_reached_the_leader_for_longer() -> None:
-    assert seconds_left(silent(1, 10), reached_at=NOW - 5, doubted_since=NOW) == STEP_DOWN - timings.SUSPICION
+    assert seconds_left(silent(1, 10), reached_at=NOW - 5, suspected_since=NOW) == STEP_DOWN - timings.SUSPICION
 
 
 def test_time_counts_from_the_last_contact_of_the_members_while_they_suspect_nothing() -> None:
@@ -215,7 +215,7 @@ def test_time_counts_from_the_last_contact_of_the_members_while_they_suspect_not
 
 
 def test_members_that_lose_the_leader_much_later_than_the_controller_may_have_noticed_it_at_once() -> None:
-    assert seconds_left(silent(1, 40), reached_at=NOW - 1, doubted_since=NOW) == STEP_DOWN - timings.FIRST_SUSPICION
+    assert seconds_left(silent(1, 40), reached_at=NOW - 1, suspected_since=NOW) == STEP_DOWN - timings.FIRST_SUSPICION
 
 
 FOLLOWS_2 = view(1, 2, 3, leader=2)
@@ -326,10 +326,10 @@ def test_loss_says_with_which_data_the_group_continues_and_where_the_latest_was(
     assert "Its latest data was in pod web-1 " in note
 
 
-def test_doubt_is_reported_only_once() -> None:
-    doubted = replace(RECORD, unverified_at=NOW)
-    assert rules.data_loss_notice(group(member(2)), RECORD, doubted).kind.code == "DataNotVerified"
-    assert rules.data_loss_notice(group(member(2)), doubted, doubted) is None
+def test_unverified_data_is_reported_only_once() -> None:
+    unverified = replace(RECORD, unverified_at=NOW)
+    assert rules.data_loss_notice(group(member(2)), RECORD, unverified).kind.code == "DataNotVerified"
+    assert rules.data_loss_notice(group(member(2)), unverified, unverified) is None
 
 
 def test_loss_names_no_places_if_there_are_none() -> None:

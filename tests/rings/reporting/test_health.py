@@ -10,7 +10,8 @@ from hypothesis import strategies as st
 
 from webhook.rings.core.service import STATE_LENGTH
 from webhook.rings.observation.client import ProbeError
-from webhook.rings.reporting.health import NameSample, RingHealth, from_text, to_text
+from webhook.rings.reporting.health import NameSample, RingHealth
+from webhook.rings.reporting.health_json import from_text, to_text
 
 WORDS = st.text("abc-./:0", min_size=1, max_size=90).map(lambda word: "x" + word)
 NAME_SAMPLES = st.lists(WORDS, max_size=3).flatmap(

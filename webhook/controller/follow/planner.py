@@ -128,20 +128,9 @@ def plan_update(
         record = replace(record, before="", failed="", previous="", completed="")
     record = replace(record, followed=label_value(current_tag), changed="")
 
-    # Roll back if the last rollout has failed, or if its release was demoted in the meantime.
-    stage = workload.rollout.stage
-    fallback = record.before or (record.previous if _on_probation(record, now) else "")
-    if fallback and (failure or (record.before and stage is RolloutStage.STALLED)):
-        message = (
-            f"the service of {current_tag} {failure.value}"
-            if failure
-            else f"the rollout of {current_tag} did not complete"
-        )
-        return _roll_out(follower, fallback, FollowRecord(failed=current_tag, latest=record.latest, message=message))
-    if record.before and latest_tag == record.before:
-        message = f"the channel went back to {latest_tag}"
-        return _roll_out(follower, latest_tag, FollowRecord(latest=record.latest, message=message))
-    if stage is RolloutStage.RUNNING:
+    if rollback := _plan_rollback(follower, workload.rollout.stage, record, latest_tag, failure, now):
+        return rollback
+    if workload.rollout.stage is RolloutStage.RUNNING:
         return Decision(FollowState.UPDATING, stored)
     record = _after_rollout(record, now)
     unknown = Decision(
@@ -172,6 +161,26 @@ def plan_update(
         filter(None, (f"the channel {follower.channel} has {latest_tag}", follower.data_format_note(latest)))
     )
     return _roll_out(follower, latest_tag, FollowRecord(before=current_tag, latest=latest_tag, message=message))
+
+
+def _plan_rollback(
+    follower: Follower,
+    stage: RolloutStage,
+    record: FollowRecord,
+    latest_tag: str,
+    failure: Failure | None,
+    now: datetime,
+) -> Decision | None:
+    """Roll back if the last rollout has failed, or if its release was demoted in the meantime."""
+    tag = ImageReference.parse(follower.image).tag
+    fallback = record.before or (record.previous if _on_probation(record, now) else "")
+    if fallback and (failure or (record.before and stage is RolloutStage.STALLED)):
+        message = f"the service of {tag} {failure.value}" if failure else f"the rollout of {tag} did not complete"
+        return _roll_out(follower, fallback, FollowRecord(failed=tag, latest=record.latest, message=message))
+    if record.before and latest_tag == record.before:
+        message = f"the channel went back to {latest_tag}"
+        return _roll_out(follower, latest_tag, FollowRecord(latest=record.latest, message=message))
+    return None
 
 
 def _after_rollout(record: FollowRecord, now: datetime) -> FollowRecord:

@@ -22,16 +22,9 @@ from webhook.rings.core.pods import RingPod, full_name
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.observation.links import BrokenLinks
 from webhook.rings.reporting import service_state
-from webhook.rings.reporting.health import (
-    MemberAddress,
-    NameSample,
-    RingHealth,
-    assess_health,
-    from_text,
-    to_text,
-    unknown_keys,
-)
+from webhook.rings.reporting.health import MemberAddress, NameSample, RingHealth, assess_health, unknown_keys
 from webhook.rings.reporting.health_findings import bind_findings, closed_ports, crash_loops, health_findings
+from webhook.rings.reporting.health_json import from_text, to_text
 from webhook.rings.reporting.health_nodes import NodeHealth, assess_nodes
 from webhook.rings.reporting.node_findings import describe_node
 from webhook.rings.rounds.result import RoundResult

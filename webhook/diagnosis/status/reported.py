@@ -10,7 +10,8 @@ from webhook.rings.core import service
 from webhook.rings.core.pods import RingPod, short_name
 from webhook.rings.leaders import record
 from webhook.rings.reporting import service_state
-from webhook.rings.reporting.health import RingHealth, from_text
+from webhook.rings.reporting.health import RingHealth
+from webhook.rings.reporting.health_json import from_text
 
 RingService = Mapping[str, Any]
 

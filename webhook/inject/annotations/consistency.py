@@ -209,25 +209,13 @@ def _add_warnings(
     warn = collector.warn
     if container.config_file_field:
         warn(PodWarning.SUPERVISOR_CONFIG_FILE, field=container.config_file_field)
-    license_value = container.env.get("HAB_LICENSE")
-    if license_value is not None and license_value not in _LICENSE_ACCEPTED and not is_unresolved(license_value):
-        warn(PodWarning.LICENSE_VARIABLE_INVALID)
-    missing = (
-        options.license is None and "HAB_LICENSE" not in container.env and not container.env_from_may_set("HAB_LICENSE")
-    )
-    if missing and not collector.has_problem(PREFIX + "license"):
-        warn(PodWarning.LICENSE_MISSING)
+    _warn_about_license(options, container, collector)
     no_key = options.ring_key == "none" and not container.has_own_key
     if no_key and "ring_key" in sources and options.discovery in RING_DISCOVERY:
         warn(PodWarning.RING_WITHOUT_KEY)
     if any(bind.partition(":")[2].lower().startswith(("service.", "svc.")) for bind in options.bind):
         collector.advise(PodWarning.BIND_WITH_DOT)
-    if options.update_strategy in ("at-once", "rolling"):
-        warn(PodWarning.UPDATES_IN_PLACE, strategy=options.update_strategy)
-        if options.channel is None and "--channel" not in container.command.flags:
-            warn(PodWarning.UPDATE_CHANNEL_MISSING)
-    if "--auto-update" in container.command.flags or "--auto-update" in container.command.wrapper_flags:
-        collector.advise(PodWarning.SUPERVISOR_UPDATES_ITSELF)
+    _warn_about_updates(options, container, collector)
     if container.command.subcommand == "start" and not container.command.has_wrapper:  # A script may have its own word.
         collector.advise(PodWarning.REMOVED_SUBCOMMAND)
     if options.discovery in ("external", "none") and sources.get("ring") == POD:
@@ -237,3 +225,23 @@ def _add_warnings(
             if field in sources:
                 warn(PodWarning.EVENT_STREAM_MISSING, key=PREFIX + field.replace("_", "-"))
                 break
+
+
+def _warn_about_license(options: Options, container: ContainerSettings, collector: ProblemCollector) -> None:
+    license_value = container.env.get("HAB_LICENSE")
+    if license_value is not None and license_value not in _LICENSE_ACCEPTED and not is_unresolved(license_value):
+        collector.warn(PodWarning.LICENSE_VARIABLE_INVALID)
+    missing = (
+        options.license is None and "HAB_LICENSE" not in container.env and not container.env_from_may_set("HAB_LICENSE")
+    )
+    if missing and not collector.has_problem(PREFIX + "license"):
+        collector.warn(PodWarning.LICENSE_MISSING)
+
+
+def _warn_about_updates(options: Options, container: ContainerSettings, collector: ProblemCollector) -> None:
+    if options.update_strategy in ("at-once", "rolling"):
+        collector.warn(PodWarning.UPDATES_IN_PLACE, strategy=options.update_strategy)
+        if options.channel is None and "--channel" not in container.command.flags:
+            collector.warn(PodWarning.UPDATE_CHANNEL_MISSING)
+    if "--auto-update" in container.command.flags or "--auto-update" in container.command.wrapper_flags:
+        collector.advise(PodWarning.SUPERVISOR_UPDATES_ITSELF)

@@ -67,7 +67,9 @@ def remaining_steps(
         )
     yield from _stop_notes(description, workload, existing)
     yield from setting_notes(description, workload, existing)
-    yield from _password_notes(description, workload, existing)
+    yield from _secret_notes(workload, existing)
+    yield from _password_setting_notes(description, workload)
+    yield from _gateway_notes(workload, existing)
     yield from _unknown_group_notes(workload, existing)
     if warning := data_warning(description, workload):
         yield " ".join(warning)
@@ -91,7 +93,7 @@ def _stop_notes(description: Description, workload: WorkloadOptions, existing: E
         )
 
 
-def _password_notes(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
+def _secret_notes(workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
     name, stored = workload.secret_name, existing.secret
     if USER_TOML in workload.secret_values and workload.config_secret != name:
         yield f"the manifest has the Secret {name}, so keep it out of Git. The service does not read its {USER_TOML}"
@@ -107,6 +109,9 @@ def _password_notes(description: Description, workload: WorkloadOptions, existin
     elif needed := [text for key, text in _required_keys(workload).items() if key not in stored.values]:
         reason = f". It was not checked: {stored.error}" if stored.error else ""
         yield f"the manifest has no Secret. The pods start only if {name} exists, with {' and '.join(needed)}{reason}"
+
+
+def _password_setting_notes(description: Description, workload: WorkloadOptions) -> Iterator[str]:
     if (workload.plan or workload.cluster) and not workload.has_unknown_settings:
         defaults, own = flatten(description.config or {}), workload.own_settings
         paths = {path: split_path(path) for path in workload.password_settings}
@@ -122,6 +127,9 @@ def _password_notes(description: Description, workload: WorkloadOptions, existin
         printed = own.keys() - workload.env_settings.keys()
         if kept := [text for text, path in paths.items() if path in workload.kept_settings and path in printed]:
             yield f"the manifest has {list_names(kept)} of the running workload, so keep it out of Git"
+
+
+def _gateway_notes(workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
     if workload.needs_closed_gateway and not (workload.gateway_auth or existing.workload.option("gateway-auth-secret")):
         yield (
             "any pod can read the passwords from the Supervisor's gateway, unless a default closes it: add the "

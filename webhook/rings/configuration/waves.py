@@ -25,7 +25,7 @@ from __future__ import annotations
 
 import math
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from webhook.rings.observation.reconfiguration import Outcome
@@ -112,48 +112,122 @@ class WavePlan:
     """The pods that have just stopped the waves."""
 
 
+@dataclass(slots=True)
+class _Progress:
+    """What has become of the earlier patches. Pods are keyed by uid."""
+
+    sent: dict[str, SentPatch] = field(default_factory=dict)
+    pending: set[str] = field(default_factory=set)
+    """The pods whose patch the watch does not show yet."""
+    starting: dict[str, ConfigPod] = field(default_factory=dict)
+    """The watched pods whose service is not up."""
+    failed: list[ConfigPod] = field(default_factory=list)
+    """Those of them that have crashed, or have used up their time."""
+
+
 def plan_wave(pods: Sequence[ConfigPod], state: WaveState, now: float, pace: Pace) -> WavePlan:
     """Return which pods of one ring to patch now. `now` is in seconds of a monotonic clock.
 
     Omit pods that have no peers yet, because they get their generation with their first peers. Call this whenever a pod
     or a configuration has changed, and at `next_at`. After a failed patch, call `WaveState.without`.
     """
-    sent = {p.uid: state.sent[p.uid] for p in pods if p.uid in state.sent}
-    pending = {p.uid for p in pods if p.uid in sent and _is_patch_pending(p, sent[p.uid], now, pace)}
-    # A pod that is stale again holds nothing back, because it needs the next wave itself.
-    watched = [p for p in pods if p.uid in sent and sent[p.uid].is_watched and p.generation == p.desired_generation]
-    for pod in watched:
-        sent[pod.uid] = _observe(pod, sent[pod.uid], now, pace, was_up=pod.uid not in state.starting)
-    failed = [p for p in watched if sent[p.uid].has_failed]
-    starting = {p.uid for p in watched if not _is_up(p, sent[p.uid], now, pace)}
-    unfinished = [p for p in watched if p.uid in starting and not sent[p.uid].has_failed]
-
-    stale = [p for p in pods if p.desired_generation != p.generation and p.uid not in pending]
-    at_once = [p for p in stale if not p.running or p.generation is None or p.outcome is Outcome.CRASHED]
-    stopped, urgent = {p.desired_generation for p in failed}, {p.uid for p in at_once}
-    waiting = [p for p in stale if p.uid not in urgent]
-    eligible = [p for p in waiting if p.desired_generation not in stopped]
-    corrected = [p for p in at_once if p.running and p.generation is not None]
-    is_held = bool(unfinished or corrected) or any(sent[uid].is_watched for uid in pending)
+    progress = _assess_progress(pods, state, now, pace)
+    urgent, waiting = _stale_pods(pods, progress)
+    failed_generations = {pod.desired_generation for pod in progress.failed}
+    eligible = [pod for pod in waiting if pod.desired_generation not in failed_generations]
 
     last_wave, wave = state.last_wave, []
-    if eligible and not is_held and now >= last_wave + pace.seconds:
-        last_wave, wave = now, _select_wave(eligible, pods, sent, pace)
-    new_watched = {p.uid for p in corrected} | {p.uid for p in wave if p.ready}
-    new = {p.uid: SentPatch(p.desired_generation, now, p.uid in new_watched, now) for p in (*at_once, *wave)}
+    if eligible and now >= last_wave + pace.seconds and not _is_held(progress, urgent):
+        last_wave, wave = now, _select_wave(eligible, pods, progress.sent, pace)
+    new = _new_patches(urgent, wave, now)
 
-    times = [sent[uid].sent_at + pace.ready_timeout for uid in pending] + [now + pace.ready_timeout] * bool(new)
-    times += [sent[p.uid].up_at + pace.ready_timeout for p in unfinished]
-    times += [_trusted_at(sent[p.uid], pace) for p in watched if p.uid in starting and p.outcome is None]
-    times += [last_wave + pace.seconds] * (len(eligible) > len(wave))
+    deadlines = list(_deadlines(progress, pace))
+    if new:
+        deadlines.append(now + pace.ready_timeout)
+    if len(eligible) > len(wave):
+        deadlines.append(last_wave + pace.seconds)
     # During waves everything is remembered, because it decides the order of the pods.
-    kept = {u: s for u, s in sent.items() if waiting or u in starting or now < s.sent_at + pace.ready_timeout}
+    kept = progress.sent if waiting else _recent_patches(progress, now, pace)
     return WavePlan(
-        patch=(*at_once, *wave),
-        state=WaveState(last_wave, kept | new, frozenset(starting | new.keys())),
-        next_at=min((time for time in times if now < time < math.inf), default=None),
-        failed=tuple(p for p in failed if not state.sent[p.uid].has_failed),
+        patch=(*urgent, *wave),
+        state=WaveState(last_wave, kept | new, frozenset(progress.starting.keys() | new.keys())),
+        next_at=min((time for time in deadlines if now < time < math.inf), default=None),
+        failed=tuple(pod for pod in progress.failed if not state.sent[pod.uid].has_failed),
     )
+
+
+def _assess_progress(pods: Sequence[ConfigPod], state: WaveState, now: float, pace: Pace) -> _Progress:
+    progress = _Progress()
+    for pod in pods:
+        patch = state.sent.get(pod.uid)
+        if patch is None:
+            continue
+        if _is_patch_pending(pod, patch, now, pace):
+            progress.pending.add(pod.uid)
+        # A pod that is stale again holds nothing back, because it needs the next wave itself.
+        if patch.is_watched and pod.generation == pod.desired_generation:
+            patch = _observe(pod, patch, now, pace, was_up=pod.uid not in state.starting)
+            if patch.has_failed:
+                progress.failed.append(pod)
+            if not _is_up(pod, patch, now, pace):
+                progress.starting[pod.uid] = pod
+        progress.sent[pod.uid] = patch
+    return progress
+
+
+def _stale_pods(pods: Sequence[ConfigPod], progress: _Progress) -> tuple[list[ConfigPod], list[ConfigPod]]:
+    """Return the pods that need a patch at once, and those that wait for a wave."""
+    urgent, waiting = [], []
+    for pod in pods:
+        if pod.generation == pod.desired_generation or pod.uid in progress.pending:
+            continue
+        if not _runs_earlier_content(pod) or pod.outcome is Outcome.CRASHED:
+            urgent.append(pod)
+        else:
+            waiting.append(pod)
+    return urgent, waiting
+
+
+def _runs_earlier_content(pod: ConfigPod) -> bool:
+    """Return whether a patch of a stale pod reconfigures a service. Any other container reads the file anyway."""
+    return pod.running and pod.generation is not None
+
+
+def _is_held(progress: _Progress, urgent: Sequence[ConfigPod]) -> bool:
+    """Return whether the next wave waits for the result of a patch."""
+    is_unseen = any(progress.sent[uid].is_watched for uid in progress.pending)
+    is_unfinished = any(not progress.sent[uid].has_failed for uid in progress.starting)
+    is_correcting = any(map(_runs_earlier_content, urgent))
+    return is_unseen or is_unfinished or is_correcting
+
+
+def _new_patches(urgent: Sequence[ConfigPod], wave: Sequence[ConfigPod], now: float) -> dict[str, SentPatch]:
+    patches = {}
+    for pod in urgent:
+        patches[pod.uid] = SentPatch(pod.desired_generation, now, is_watched=_runs_earlier_content(pod), up_at=now)
+    for pod in wave:
+        patches[pod.uid] = SentPatch(pod.desired_generation, now, is_watched=pod.ready, up_at=now)
+    return patches
+
+
+def _deadlines(progress: _Progress, pace: Pace) -> Iterator[float]:
+    """Yield the times at which an earlier patch counts as lost, as failed, or as successful."""
+    for uid in progress.pending:
+        yield progress.sent[uid].sent_at + pace.ready_timeout
+    for uid, pod in progress.starting.items():
+        patch = progress.sent[uid]
+        if not patch.has_failed:
+            yield patch.up_at + pace.ready_timeout
+        if pod.outcome is None:
+            yield _trusted_at(patch, pace)
+
+
+def _recent_patches(progress: _Progress, now: float, pace: Pace) -> dict[str, SentPatch]:
+    return {
+        uid: patch
+        for uid, patch in progress.sent.items()
+        if uid in progress.starting or now < patch.sent_at + pace.ready_timeout
+    }
 
 
 def _is_patch_pending(pod: ConfigPod, sent: SentPatch, now: float, pace: Pace) -> bool:

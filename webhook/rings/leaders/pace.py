@@ -57,7 +57,7 @@ def _while_leading(group: Group, decision: Decision, leader: Member) -> Pace:
         return _hurried(leader)
     plan = succession.plan_handover(RunningLeader(group, state, leader))
     has_request = plan is not None and bool(plan.requested_on) and plan.requested_on not in decision.refusals
-    if has_request or _is_falling_behind(state, leader) or state.doubted_since is not None:
+    if has_request or _is_falling_behind(state, leader) or state.suspected_since is not None:
         return Pace(recheck_after=timings.WATCH if has_request or leader.report else None)
     needs_all_reports = group.is_partly_probed and (plan is not None or _is_unconfirmed(group, state, leader))
     is_recorded = not in_sync.has_unrecorded_followers(group, state.record)

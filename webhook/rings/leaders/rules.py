@@ -141,10 +141,10 @@ def time_to_step_down(group: Group, state: GroupState, leader: Member) -> float:
     if leader.is_down and not leader.is_lost(group.now):
         return since + timings.NODE_LOST - group.now
     if state.reached_at > since:
-        doubted_since = state.doubted_since or state.reached_at
+        suspected_since = state.suspected_since or state.reached_at
         # No suspicion takes that long, so the members have lost it later, and may have noticed that at once.
-        is_separate_failure = doubted_since - since > timings.ISOLATION
-        since = max(since, doubted_since - (timings.FIRST_SUSPICION if is_separate_failure else timings.SUSPICION))
+        is_separate_failure = suspected_since - since > timings.ISOLATION
+        since = max(since, suspected_since - (timings.FIRST_SUSPICION if is_separate_failure else timings.SUSPICION))
     return max(0.0, since + group.step_down_seconds - group.now)
 
 
@@ -192,7 +192,7 @@ def is_handover_overdue(group: Group, handover: Handover, leader: Member) -> boo
 def data_loss_notice(group: Group, before: Record, after: Record) -> Notice | None:
     """Rule 5. Return the Warning for a group that continues without the copies that were in sync."""
     if after.data_lost_at in (0, before.data_lost_at):  # An inherited record has none.
-        return _doubt_notice(group, before, after)
+        return _unverified_notice(group, before, after)
     places = [copy.describe() for copy in before.in_sync]
     lost = f" Its latest data was in {join_names(places)}." if places else ""
     if kept := [copy.describe() for copy in after.in_sync]:
@@ -203,7 +203,7 @@ def data_loss_notice(group: Group, before: Record, after: Record) -> Notice | No
     return Notice(RingCode.DATA_LOST, f"{note} See {FAILURES_URL}")
 
 
-def _doubt_notice(group: Group, before: Record, after: Record) -> Notice | None:
+def _unverified_notice(group: Group, before: Record, after: Record) -> Notice | None:
     """Rule 5, without evidence. Return the Warning that the controller cannot tell whether data was lost."""
     if after.unverified_at <= before.unverified_at:
         return None

@@ -8,21 +8,40 @@ from webhook.rings.leaders.effects import messages
 from webhook.rings.leaders.evidence.group import Group
 from webhook.rings.leaders.record import NO_RECORD, Obstacle, Record
 from webhook.rings.leaders.state import Leadership
+from webhook.rings.messages import Message
 
 
 def stand_by(group: Group, record: Record) -> Leadership:
     """Return the holds that a group needs, and whether it is safe without another round."""
     if group.members_elect or (record is NO_RECORD and not rules.has_data_in_old_pods(group)):
         return Leadership(settled=True)
-    holds = list(messages.hold_unled_members(group, record))
-    if record.obstacle is Obstacle.COMPARING:  # The active controller lets these members stand for election.
-        standing = {
-            m.pod.uid for m in group.reporting if m.has_suitability_hook and in_sync.copy_of(group, record.in_sync, m)
-        }
-        holds = [hold for hold in holds if hold.recipient.pod.uid not in standing]
+    holds = _needed_holds(group, record)
+    is_safe = _is_held(group) or (_is_led(group, record) and not holds)
+    return Leadership(messages=holds, settled=is_safe and not _has_starting_member(group))
+
+
+def _needed_holds(group: Group, record: Record) -> list[Message]:
+    candidates = _compared_pods(group, record)
+    return [hold for hold in messages.hold_unled_members(group, record) if hold.recipient.pod.uid not in candidates]
+
+
+def _compared_pods(group: Group, record: Record) -> set[str]:
+    """Return the uids of the pods that the active controller lets stand for election, to compare their copies."""
+    if record.obstacle is not Obstacle.COMPARING:
+        return set()
+    return {m.pod.uid for m in group.reporting if m.has_suitability_hook and in_sync.copy_of(group, record.in_sync, m)}
+
+
+def _is_held(group: Group) -> bool:
+    """Return whether the election of every member is known to be held open."""
+    return not group.is_partly_probed and all(member.election.held for member in group.members if member.election)
+
+
+def _is_led(group: Group, record: Record) -> bool:
     leader = group.running(record.leader)
-    is_led = leader is not None and leader.claims_to_lead and leader.has_quorum and not holds
-    is_held = not group.is_partly_probed and all(e.held for m in group.members if (e := m.election))
-    # A member that has just started would elect with the other new ones.
-    is_starting = any(m.may_run and not m.supervisor and m.is_starting(group.now) for m in group.members)
-    return Leadership(messages=holds, settled=not is_starting and (is_held or is_led))
+    return leader is not None and leader.claims_to_lead and leader.has_quorum
+
+
+def _has_starting_member(group: Group) -> bool:
+    """Return whether a member is about to respond. It would elect with the other new ones."""
+    return any(m.may_run and not m.supervisor and m.is_starting(group.now) for m in group.members)

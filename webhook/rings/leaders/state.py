@@ -110,7 +110,7 @@ class GroupState:
     lagging_since: Mapping[str, float] = field(default_factory=dict)
     """Since when each copy in sync has missed writes, by pod uid."""
     readiness: Readiness = field(default_factory=Readiness)
-    doubted_since: float | None = None
+    suspected_since: float | None = None
     """Since when gossip has failed between the leader and most members."""
     reached_at: float = 0.0
     """When most members last reached the leader."""
@@ -193,7 +193,7 @@ class Leadership:
     messages: Sequence[Message] = ()
     not_departing: frozenset[str] = frozenset()
     """The ids of the members whose departure would open an election, or lower a quorum without a record."""
-    doubted: frozenset[str] = frozenset()
+    separated: frozenset[str] = frozenset()
     """The ids of a leader and of the members with which it has just lost contact. Introducing one of them to any pod
     across a broken network would give the leader a false quorum, and delay its replacement."""
     record: Record | None = None

@@ -81,7 +81,7 @@ class LeaderTracker:
         for name, state in self._states.items():
             has_leader = any(pod.leader_label and pod.switchover is None for pod in pods[name])
             if state.record.may_change_roles or not has_leader:
-                self.registry.doubt_roles((pod.uid for pod in pods[name]), now)
+                self.registry.record_gap_in_roles((pod.uid for pod in pods[name]), now)
         groups = self._groups(observed, pods, stored, now)
         result = {group.name: standby.stand_by(group, self._states[group.name].record) for group in groups}
         self.forget()
@@ -112,7 +112,7 @@ class LeaderTracker:
         record = self._stored_record(text, pods[0].service_group)
         if not (pods[0].ring and self.cluster.is_shared(pods[0].ring)):
             record = restores.in_namespace(record, pods[0].namespace, now, self.cluster.read_claim)
-        self.registry.doubt_roles((pod.uid for pod in pods), now)
+        self.registry.record_gap_in_roles((pod.uid for pod in pods), now)
         if record.leader:
             self.registry.assume_wrong_role(record.wrong_roles, record.leader.member_id)
         readiness = Readiness(apart_at={copy.uid: now for copy in record.behind})
@@ -243,7 +243,7 @@ def _leadership(group: Group, decision: Decision) -> Leadership:
         is_changing=pace.is_changing,
         messages=decision.messages,
         not_departing=frozenset() if group.members_elect else group.followed.union(*voters),
-        doubted=failover.doubted_members(group, state),
+        separated=failover.separated_members(group, state),
         record=None if state.record is NO_RECORD else state.record,
         change=state.change,
         notices=decision.notices,

@@ -140,10 +140,10 @@ class SupervisorRegistry:
 
         return refuses(pod) and not (peers and all(map(refuses, peers)))
 
-    def doubt_roles(self, uids: Iterable[str], now: float) -> None:
+    def record_gap_in_roles(self, uids: Iterable[str], now: float) -> None:
         """Record that another controller may have changed the roles of the services in these pods until now."""
         for container in filter(None, map(self._containers.get, uids)):
-            container.role.doubt(now)
+            container.role.record_gap(now)
 
     def assume_wrong_role(self, uids: Iterable[str], leader_id: str) -> None:
         """Record that the services in these pods have missed their leader, as an earlier controller has seen."""

@@ -8,7 +8,7 @@ changes again.
 from __future__ import annotations
 
 import math
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 
 from webhook.rings.gossip.reported import Process
 from webhook.rings.gossip.timings import MAIN_LOOP_SECONDS
@@ -25,10 +25,27 @@ class Adoption:
     """The id of the leader that the service follows, or "" if that is unknown."""
     skipped: str = ""
     """The id of the leader for which the hook was skipped, or "" while the Supervisor has seen no result."""
+    may_have_run_hook: bool = field(default=False, compare=False)
+    """Whether the Supervisor may have run one unseen. That matters only if it restarts again."""
 
     def misses(self, leader_id: str) -> bool:
         """Return whether the service would not follow this leader, even if its Supervisor did."""
         return self.follows != leader_id and self.skipped in ("", leader_id)
+
+
+@dataclass(frozen=True, slots=True)
+class _ConfirmedResult:
+    """The last result of an election that a Supervisor's census has shown."""
+
+    leader: str = ""
+    term: int = 0
+    since: float = 0.0
+    """Since when the Supervisor is known to have had no other. If that is in the future, the next census sets it."""
+    was_applied_before_cut: bool = False
+    """Whether the service had this role when the controller lost contact, until the next result or census."""
+
+    def is_applied_at(self, time: float) -> bool:
+        return time - self.since >= _HOOK_SECONDS
 
 
 @dataclass(slots=True)
@@ -37,13 +54,7 @@ class RoleCheck:
 
     adoption: Adoption | None = None
     _process: Process | None = None
-    _leader: str = ""
-    _term: int = 0
-    _changed_at: float = 0.0
-    _is_doubted: bool = False
-    """Whether the Supervisor may have run a hook unseen since it has restarted."""
-    _before_cut: tuple[str, int] | None = None
-    """The leader and the term that the service had when the controller lost contact, until the next census."""
+    _result: _ConfirmedResult = field(default_factory=_ConfirmedResult)
 
     def record_process(self, process: Process, ran_until: float, *, has_served: bool) -> bool:
         """Store what a Supervisor reports about its service, and return whether that shows a restart.
@@ -62,44 +73,51 @@ class RoleCheck:
         else:
             has_restarted = process != before
         if has_restarted:
-            follows = self._leader if ran_until - self._changed_at >= _HOOK_SECONDS else ""
-            if self.adoption:
-                follows = "" if self._is_doubted else self.adoption.follows
-            self.adoption, self._is_doubted = Adoption(follows), False
+            self.adoption = Adoption(self._followed_leader(ran_until))
         return has_restarted
+
+    def _followed_leader(self, time: float) -> str:
+        """Return the id of the leader that the service followed at a time, or "" if that is unknown."""
+        if self.adoption:
+            return "" if self.adoption.may_have_run_hook else self.adoption.follows
+        return self._result.leader if self._result.is_applied_at(time) else ""
 
     def record_result(self, leader_id: str) -> None:
         """Store that the Supervisor was sent a result. It may run the hook and end before its census is read."""
         if self.adoption and self.adoption.skipped not in ("", leader_id):
             self.adoption = replace(self.adoption, follows="")
-        elif self._leader not in ("", leader_id):
-            self._changed_at = math.inf  # The role is unknown until the census is read.
-        self._before_cut = None
+        elif self._result.leader not in ("", leader_id):
+            self._result = replace(self._result, since=math.inf)
+        self._result = replace(self._result, was_applied_before_cut=False)
 
-    def doubt(self, until: float) -> None:
+    def record_gap(self, until: float) -> None:
         """Store that the Supervisor may have got results that this controller has missed.
 
-        If `until` is in the future, the doubt lasts until the next census is recorded. It matters only for the next
+        If `until` is in the future, the gap lasts until the next census is recorded. It matters only for the next
         restart: a Supervisor that has already restarted skips one result, and runs the hook for each later change.
         """
-        self._changed_at, self._is_doubted = max(self._changed_at, until), True
+        self._result = replace(self._result, since=max(self._result.since, until))
+        if self.adoption:
+            self.adoption = replace(self.adoption, may_have_run_hook=True)
 
     def lose_contact(self, since: float) -> None:
         """Store that the Supervisor is cut off from the controller. The members on its side may elect another leader.
 
         They would raise the term. So if it is back with the same result, its service has had no other role.
         """
-        if self.adoption is None and since - self._changed_at >= _HOOK_SECONDS:
-            self._before_cut = self._leader, self._term
-        self.doubt(math.inf)
+        if self.adoption is None and self._result.is_applied_at(since):
+            self._result = replace(self._result, was_applied_before_cut=True)
+        self.record_gap(math.inf)
 
     def record_census(self, leader_id: str, term: int, now: float) -> None:
         """Store the leader of a finished election in the Supervisor's census."""
-        adoption = None if (leader_id, term) == self._before_cut else self.adoption
-        self._before_cut = None
+        last = self._result
+        has_kept_role = last.was_applied_before_cut and (leader_id, term) == (last.leader, last.term)
+        adoption = None if has_kept_role else self.adoption
         if adoption and adoption.misses(leader_id):
             self.adoption = replace(adoption, skipped=leader_id)
+            self._result = replace(last, was_applied_before_cut=False)
             return
-        if self._leader not in ("", leader_id) or (adoption and adoption.skipped) or self._changed_at > now:
-            self._changed_at = now
-        self.adoption, self._leader, self._term = None, leader_id, term
+        runs_hook = last.leader not in ("", leader_id) or (adoption and adoption.skipped)
+        self.adoption = None
+        self._result = _ConfirmedResult(leader_id, term, since=now if runs_hook else min(last.since, now))

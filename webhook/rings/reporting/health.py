@@ -1,8 +1,4 @@
-"""Summarize what the Supervisors of a ring report, and convert the summary to and from JSON.
-
-The controller stores the JSON on the ring's Service, where `status` and `doctor` read it, because a laptop cannot reach
-pods. It depends only on the state of the ring, so a controller that has restarted writes the same text.
-"""
+"""Summarize what the Supervisors of a ring report."""
 
 from __future__ import annotations
 
@@ -12,15 +8,10 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, S
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, field, replace
 from enum import StrEnum
-from itertools import chain
 from typing import Any
 
-import orjson
-
 from webhook.common.names.rings import Ring
-from webhook.common.objects.raw import mapping, sequence
 from webhook.rings.core.pods import RingPod, short_name
-from webhook.rings.core.service import STATE_LENGTH
 from webhook.rings.gossip.reported import ReportedState
 from webhook.rings.gossip.rumors import Health
 from webhook.rings.newcomers.applied import AppliedSummary
@@ -36,21 +27,7 @@ JOINED_SECONDS = 10.0
 _STARTUP_SECONDS = 30.0
 """A Supervisor that does not answer is reported once its pod is Ready or its container has run this long."""
 
-_JSON_KEYS = {
-    "lost": "lost",
-    "never_joined": "unmet",
-    "merged": "merged",
-    "external": "outside",
-    "lost_nodes": "lostNodes",
-    "hanging_nodes": "hangingNodes",
-    "stopped": "stopped",
-    "refused_token": "refusedToken",
-}
-"""The stored format has these keys for the fields of `RingHealth`."""
-_MAX_NAMES = 3
-_MAX_APPLIED_GROUPS = 20
-_OBJECT_NAME = re.compile(r"[a-z0-9][a-z0-9.-]{0,252}")
-_USER_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9.:@_-]{0,399}")
+MAX_NAMES = 3
 _SAFE_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._:/@ -]{0,399}")
 
 
@@ -163,9 +140,45 @@ def assess_health(
     pods = list(pods)
     unexplained = [pod for pod in pods if not nodes.explains(pod)]
     unreachable = _unreachable_pods(unexplained, result.unreachable, now)
+    probed = _summarize_probes(ring, pods, result, nodes, unreachable)
+    members = members_of(result.supervisors)
+    reports = [(member, member.reported) for member in members if member.reported]
+    if not reports:
+        return replace(probed, members=1 if _has_single_member(pods, members, result) else 0)
+
+    # The ring is judged as its best connected member sees it.
+    links = BrokenLinks(members)
+    reference, reported = min(reports, key=lambda pair: links.best_connected_first(pair[0]))
+    alive = _live_members(reference, reported)
+    missing = set(_missing_pods(alive, (pod for pod in unexplained if pod.gossips), members, unreachable, now))
+    never_joined = _never_listed(missing, reported, result.supervisors)
+    suspected = {s.member_id for s in result.supervisors if short_name(s.pod, ring.namespace) in lost_before}
+    cut_off = _without_other_cause(links.cut_off_from(reference, suspected), nodes, now)
+
+    unknown = _unknown_members(reported, pods, result.supervisors)
+    merged = dict(in_other_rings(unknown))
+    return replace(
+        probed,
+        members=len(alive),
+        leaders=_agreed_leaders(ring, result.supervisors, [state for _, state in reports], merged, now),
+        lost=pod_names(cut_off | (missing - never_joined), ring),
+        never_joined=pod_names(never_joined, ring),
+        merged=_sample(set(merged.values())),
+        external=_sample({address for _, address in unknown} - set(merged.values())),
+    )
+
+
+def _summarize_probes(
+    ring: Ring,
+    pods: Sequence[RingPod],
+    result: RoundResult,
+    nodes: NodeHealth,
+    unreachable: Mapping[ProbeError, Sequence[RingPod]],
+) -> RingHealth:
+    """Return the part of the state that needs no member's view of the ring."""
     refusing = {pod for pod in unreachable.get(ProbeError.TOKEN, ()) if pod.gateway.managed_token}
     others = {error: set(affected) - refusing for error, affected in unreachable.items()}
-    probed = RingHealth(
+    return RingHealth(
         unreachable={error: pod_names(affected, ring) for error, affected in others.items() if affected},
         refused_token=pod_names(refusing, ring),
         lost_nodes=_sample(nodes.lost),
@@ -177,34 +190,31 @@ def assess_health(
         applied=tuple(result.applied),
         without_peers=sum(not supervisor.pod.gossips for supervisor in result.supervisors),
     )
-    members, member_pods = members_of(result.supervisors), [pod for pod in pods if pod.gossips]
-    reports = [(s, s.reported) for s in members if s.reported]
-    if not reports:
-        # The only member of a ring is not probed.
-        errors = (result.unreachable[pod.uid] for pod in member_pods if pod.uid in result.unreachable)
-        return replace(probed, members=int(len(members) == 1 and all(error is ProbeError.KEY for error in errors)))
-    links = BrokenLinks(members)
-    reference, reported = min(reports, key=lambda pair: links.best_connected_first(pair[0]))
-    # A Supervisor need not have itself in its list.
-    alive = {reference.member_id: reference.pod.address} | {
-        i: k.address for i, k in reported.members.items() if k.is_alive
-    }
-    missing = list(_missing_pods(alive, (pod for pod in unexplained if pod.gossips), members, unreachable, now))
-    listed_uids = {s.pod.uid for s in result.supervisors if s.member_id in reported.members}
-    suspected = {s.member_id for s in result.supervisors if short_name(s.pod, ring.namespace) in lost_before}
-    far_side = (s.pod for s in links.cut_off_from(reference, suspected))
-    cut_off = [pod for pod in far_side if _uptime(pod, now) > JOINED_SECONDS and not nodes.explains(pod)]
-    unknown = _unknown_members(reported, pods, result.supervisors)
-    merged = dict(in_other_rings(unknown))
-    return replace(
-        probed,
-        members=len(alive),
-        leaders=_agreed_leaders(ring, result.supervisors, [state for _, state in reports], merged, now),
-        lost=pod_names({*cut_off, *(pod for pod in missing if pod.uid in listed_uids)}, ring),
-        never_joined=pod_names((pod for pod in missing if pod.uid not in listed_uids), ring),
-        merged=_sample(set(merged.values())),
-        external=_sample({address for _, address in unknown} - set(merged.values())),
-    )
+
+
+def _has_single_member(pods: Sequence[RingPod], members: Sequence[LiveSupervisor], result: RoundResult) -> bool:
+    """Return whether there is no report only because the one member of a ring is not probed."""
+    errors = (result.unreachable[pod.uid] for pod in pods if pod.gossips and pod.uid in result.unreachable)
+    return len(members) == 1 and all(error is ProbeError.KEY for error in errors)
+
+
+def _live_members(reference: LiveSupervisor, reported: ReportedState) -> dict[str, str]:
+    """Return the address of each live member by its id. A Supervisor need not have itself in its list."""
+    listed = {member_id: entry.address for member_id, entry in reported.members.items() if entry.is_alive}
+    return {reference.member_id: reference.pod.address} | listed
+
+
+def _never_listed(
+    pods: Iterable[RingPod], reported: ReportedState, supervisors: Iterable[LiveSupervisor]
+) -> set[RingPod]:
+    """Return those of some pods that a report does not even list as dead."""
+    listed_uids = {supervisor.pod.uid for supervisor in supervisors if supervisor.member_id in reported.members}
+    return {pod for pod in pods if pod.uid not in listed_uids}
+
+
+def _without_other_cause(cut_off: Iterable[LiveSupervisor], nodes: NodeHealth, now: float) -> set[RingPod]:
+    """Return the pods that are cut off, except for those that are still joining, or whose node has failed."""
+    return {s.pod for s in cut_off if _uptime(s.pod, now) > JOINED_SECONDS and not nodes.explains(s.pod)}
 
 
 def _age_causes(result: RoundResult) -> tuple[AgeCause, ...]:
@@ -295,7 +305,7 @@ def unknown_keys(ring: Ring, problems: Mapping[RingPod, KeyProblem], user: str) 
         by_secret[pod.namespace, pod.key.secret, problem].append(pod)
     return tuple(
         UnknownKey(*key, pod_names(by_secret[key], ring), user if key[2] is KeyProblem.FORBIDDEN else "")
-        for key in sorted(by_secret, key=lambda key: (key[0] != ring.namespace, key))[:_MAX_NAMES]
+        for key in sorted(by_secret, key=lambda key: (key[0] != ring.namespace, key))[:MAX_NAMES]
     )
 
 
@@ -305,109 +315,7 @@ def pod_names(pods: Iterable[RingPod], ring: Ring) -> NameSample:
 
 def _sample(names: Iterable[str]) -> NameSample:
     ordered = sorted(names)
-    return NameSample(len(ordered), tuple(ordered[:_MAX_NAMES]))
-
-
-def to_text(health: RingHealth) -> str:
-    """Return JSON of at most STATE_LENGTH characters, with fewer names where they are long."""
-    # A note must not displace the names of pods that have a problem.
-    shorter = (replace(health, applied=health.applied[:count]) for count in range(_MAX_APPLIED_GROUPS, -1, -1))
-    texts = chain(
-        (_to_json(candidate, _MAX_NAMES) for candidate in (shorter if health.applied else [health])),
-        (_to_json(replace(health, applied=()), max_names) for max_names in range(_MAX_NAMES - 1, -1, -1)),
-    )
-    return next(text for text in texts if len(text) <= STATE_LENGTH)
-
-
-def names_to_json(names: NameSample, max_names: int = _MAX_NAMES) -> dict[str, Any]:
-    """Return the count and at most `max_names` names, for JSON."""
-    return {"count": names.count, "first": [name for name in names.first[:max_names] if _SAFE_NAME.fullmatch(name)]}
-
-
-def _to_json(health: RingHealth, max_names: int) -> str:
-    open_first = sorted(health.leaders.items(), key=lambda pair: (bool(pair[1]), pair))
-    fields = {
-        "members": health.members,
-        "former": health.former_members,
-        "formerGroups": health.former_groups,
-        "formerBy": [[cause.group, cause.count, cause.in_group_bind] for cause in health.age_causes[:max_names]],
-        "withoutPeers": health.without_peers,
-        "applied": [list(summary) for summary in health.applied],
-        "leaders": dict(open_first[: 2 * max_names]),
-        **{
-            key: names_to_json(names, max_names) for name, key in _JSON_KEYS.items() if (names := getattr(health, name))
-        },
-        "silent": {error.value: names_to_json(names, max_names) for error, names in health.unreachable.items()},
-        "keys": [_key_to_json(key, max_names) for key in health.keys[:max_names]],
-    }
-    return orjson.dumps({name: value for name, value in fields.items() if value}).decode()
-
-
-def _key_to_json(key: UnknownKey, max_names: int) -> dict[str, Any]:
-    fields = {"namespace": key.namespace, "secret": key.secret, "problem": key.problem, "user": key.user}
-    return fields | {"pods": names_to_json(key.pods, max_names)}
-
-
-def _read_key(stored: object) -> UnknownKey | None:
-    """Return a stored Secret, or None unless its names are safe to print in a command."""
-    if not isinstance(stored, dict) or stored.get("problem") not in list(KeyProblem):
-        return None
-    namespace, secret, user = (read_name(stored.get(name)) for name in ("namespace", "secret", "user"))
-    if not (_OBJECT_NAME.fullmatch(namespace) and _OBJECT_NAME.fullmatch(secret)):
-        return None
-    user = user if _USER_NAME.fullmatch(user) else ""
-    return UnknownKey(namespace, secret, KeyProblem(stored["problem"]), read_names(stored, "pods"), user)
-
-
-def _read_age_cause(stored: object) -> AgeCause | None:
-    match stored:
-        case [str(group), count, bool(in_group_bind)] if read_name(group):
-            return AgeCause(group, read_count(count), in_group_bind)
-    return None
-
-
-def _read_applied(stored: object) -> AppliedSummary | None:
-    match stored:
-        case [str(group), bool(has_values), files] if read_name(group) and (has_values or read_count(files)):
-            return AppliedSummary(group, has_values, read_count(files))
-    return None
-
-
-def from_text(text: str) -> RingHealth | None:
-    """Parse the JSON, or return None if the controller cannot have written it. Anyone may change a Service."""
-    try:
-        fields = orjson.loads(text) if len(text) <= STATE_LENGTH else None
-    except ValueError:
-        return None
-    if not isinstance(fields, dict):
-        return None
-    leaders = {group: read_name(leader) for group, leader in mapping(fields, "leaders").items() if read_name(group)}
-    stored_errors = mapping(fields, "silent")
-    unreachable = {error: read_names(stored_errors, error) for error in ProbeError if error in stored_errors}
-    names = {name: read_names(fields, key) for name, key in _JSON_KEYS.items()}
-    keys = tuple(filter(None, map(_read_key, sequence(fields, "keys")[:_MAX_NAMES])))
-    return RingHealth(
-        members=read_count(fields.get("members")),
-        former_members=read_count(fields.get("former")),
-        former_groups=read_count(fields.get("formerGroups")),
-        age_causes=tuple(filter(None, map(_read_age_cause, sequence(fields, "formerBy")[:_MAX_NAMES]))),
-        without_peers=read_count(fields.get("withoutPeers")),
-        applied=tuple(filter(None, map(_read_applied, sequence(fields, "applied")))),
-        leaders=leaders,
-        unreachable=unreachable,
-        keys=keys,
-        **names,
-    )
-
-
-def read_names(parent: Mapping[str, Any], name: str) -> NameSample:
-    stored = mapping(parent, name)
-    first = tuple(safe_name for value in sequence(stored, "first")[:_MAX_NAMES] if (safe_name := read_name(value)))
-    return NameSample(max(read_count(stored.get("count")), len(first)), first)
-
-
-def read_count(value: Any) -> int:
-    return value if isinstance(value, int) and 0 <= value < 1_000_000 else 0
+    return NameSample(len(ordered), tuple(ordered[:MAX_NAMES]))
 
 
 def read_name(value: Any) -> str:

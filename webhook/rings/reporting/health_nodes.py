@@ -12,7 +12,6 @@
 from __future__ import annotations
 
 import math
-from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 
@@ -53,42 +52,87 @@ class NodeHealth:
         return pod.node in self.lost or pod.uid in self.stopped
 
 
+@dataclass(frozen=True, slots=True)
+class _Signs:
+    """What one round shows about the pods of a ring."""
+
+    reporting: Collection[str]
+    """The uids of the pods that have responded."""
+    timing_out: Collection[str]
+    overdue: Collection[str]
+    """The uids of the pods that have timed out for longer than Kubernetes needs to mark a node."""
+    reached: Collection[str]
+    """The addresses at which all members reach a Supervisor."""
+    suspected: Collection[str]
+    """The addresses at which a member has lost one."""
+
+
 def assess_nodes(
     pods: Sequence[RingPod], result: RoundResult, before: NodeHealth, now: float, *, was_blocked: bool = False
 ) -> NodeHealth:
     """Return the state of the nodes after a round. `was_blocked` says that the previous controller was blocked."""
-    reporting = {supervisor.pod.uid for supervisor in result.supervisors if supervisor.reported}
-    timeouts = {
-        pod.uid: before.timeouts.get(pod.uid, -math.inf if was_blocked or _never_answered(pod, before, now) else now)
-        for pod in pods
-        if result.unreachable.get(pod.uid) is ProbeError.UNREACHABLE and pod.uid not in reporting
-    }
     answering = {supervisor.pod.uid for supervisor in result.supervisors}
-    suspect_nodes = {pod.node for pod in pods if pod.node and (pod.uid in timeouts or pod.node_lost)}
+    reporting = {supervisor.pod.uid for supervisor in result.supervisors if supervisor.reported}
+    timeouts = {}
+    for pod in pods:
+        if result.unreachable.get(pod.uid) is ProbeError.UNREACHABLE and pod.uid not in reporting:
+            timeouts[pod.uid] = _timing_out_since(pod, before, now, was_blocked=was_blocked)
+    suspect_nodes = _suspect_nodes(pods, timeouts)
     if not suspect_nodes:
         return NodeHealth(timeouts=timeouts, answering=answering)
+
     overdue = {uid for uid, since in timeouts.items() if now - since >= _UNMARKED_SECONDS}
-    reached, doubted = _opinions_of_members(result)
-    by_node: dict[str, list[RingPod]] = defaultdict(list)
+    signs = _Signs(reporting, timeouts, overdue, *_opinions_of_members(result))
+    lost, hanging = _lost_and_hanging(suspect_nodes, signs, before)
+    recent = timeouts.keys() - overdue
+    stopped = frozenset(pod.uid for pod in pods if pod.uid in recent and pod.node not in lost)
+    return NodeHealth(lost, hanging, stopped, timeouts, answering)
+
+
+def _timing_out_since(pod: RingPod, before: NodeHealth, now: float, *, was_blocked: bool) -> float:
+    if pod.uid in before.timeouts:
+        return before.timeouts[pod.uid]
+    has_never_answered = pod.uid not in before.answering and now - (pod.running_since or 0.0) < _STARTUP_SECONDS
+    return -math.inf if was_blocked or has_never_answered else now
+
+
+def _suspect_nodes(pods: Sequence[RingPod], timing_out: Collection[str]) -> dict[str, list[RingPod]]:
+    """Return the nodes with a pod that times out or that Kubernetes has marked, each with its running pods."""
+    nodes: dict[str, list[RingPod]] = {p.node: [] for p in pods if p.node and (p.uid in timing_out or p.node_lost)}
     for pod in pods:
-        if pod.node in suspect_nodes and pod.address and pod.running_since is not None:
-            by_node[pod.node].append(pod)
-    lost, hanging = set[str](), set[str]()
-    for node, running in by_node.items():
-        responds = any(pod.uid in reporting for pod in running)
-        if any(pod.node_lost for pod in running):
-            is_reached = any(pod.address in reached for pod in running) if reporting else node in before.hanging
-            (hanging if responds or is_reached else lost).add(node)
-        elif not responds and not any(pod.ready and pod.uid in overdue for pod in running):
-            all_silent = all(pod.uid in timeouts or pod.address in doubted for pod in running if pod.gossips)
-            if node in before.lost or (all_silent and any(pod.address in doubted for pod in running)):
-                lost.add(node)
-    stopped = frozenset(p.uid for p in pods if p.uid in timeouts and p.uid not in overdue and p.node not in lost)
-    return NodeHealth(frozenset(lost), frozenset(hanging), stopped, timeouts, answering)
+        if pod.node in nodes and pod.address and pod.running_since is not None:
+            nodes[pod.node].append(pod)
+    return nodes
 
 
-def _never_answered(pod: RingPod, before: NodeHealth, now: float) -> bool:
-    return pod.uid not in before.answering and now - (pod.running_since or 0.0) < _STARTUP_SECONDS
+def _lost_and_hanging(
+    nodes: Mapping[str, Sequence[RingPod]], signs: _Signs, before: NodeHealth
+) -> tuple[frozenset[str], frozenset[str]]:
+    lost, hanging = set(), set()
+    for node, running in nodes.items():
+        is_marked = any(pod.node_lost for pod in running)
+        if is_marked and _runs_despite_mark(running, signs, was_hanging=node in before.hanging):
+            hanging.add(node)
+        elif is_marked or _is_lost_before_mark(running, signs, was_lost=node in before.lost):
+            lost.add(node)
+    return frozenset(lost), frozenset(hanging)
+
+
+def _runs_despite_mark(running: Sequence[RingPod], signs: _Signs, *, was_hanging: bool) -> bool:
+    if not signs.reporting:
+        return was_hanging
+    return any(pod.uid in signs.reporting or pod.address in signs.reached for pod in running)
+
+
+def _is_lost_before_mark(running: Sequence[RingPod], signs: _Signs, *, was_lost: bool) -> bool:
+    if not running or any(pod.uid in signs.reporting for pod in running):
+        return False
+    if any(pod.ready and pod.uid in signs.overdue for pod in running):  # Only the controller is blocked.
+        return False
+    if was_lost:
+        return True
+    are_all_unreachable = all(p.uid in signs.timing_out or p.address in signs.suspected for p in running if p.gossips)
+    return are_all_unreachable and any(pod.address in signs.suspected for pod in running)
 
 
 def _opinions_of_members(result: RoundResult) -> tuple[set[str], set[str]]:
@@ -97,9 +141,9 @@ def _opinions_of_members(result: RoundResult) -> tuple[set[str], set[str]]:
     An address can have several entries, because a container that restarts gets a new member id.
     """
     reached: set[str] = set()
-    doubted: set[str] = set()
+    suspected: set[str] = set()
     for report in (supervisor.reported for supervisor in result.supervisors if supervisor.reported):
         alive = {entry.address for entry in report.members.values() if entry.health is Health.ALIVE}
         reached |= alive
-        doubted |= {entry.address for entry in report.members.values()} - alive
-    return reached - doubted, doubted
+        suspected |= {entry.address for entry in report.members.values()} - alive
+    return reached - suspected, suspected

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import math
 from collections import defaultdict
-from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from enum import Enum
 from functools import cache
@@ -16,6 +16,7 @@ from functools import cache
 from webhook.common.findings.model import Finding
 from webhook.common.findings.ring_codes import RingCode
 from webhook.common.names.rings import Ring
+from webhook.common.objects.owners import Workload
 from webhook.common.text import join_names
 from webhook.rings.core.pods import RingPod, full_name, short_name
 from webhook.rings.leaders.record import NO_RECORD, Followers, Obstacle, Record
@@ -74,37 +75,51 @@ def find_outages(
     """Yield the outages among the pods of any number of rings, in linear time. `now` is in seconds since the epoch."""
     if all(pod.ready and not pod.leader_label for pod in pods):
         return
+    ready_workloads = {pod.workload for pod in pods if pod.ready}
+    records_of, services_of = cache(read_records), cache(read_services)
+    for members in _groups(pods):
+        if _serves(members, ready_workloads):
+            continue
+        first, record, summary = members[0], NO_RECORD, GroupSummary()
+        if first.has_leader_topology and first.ring:
+            record = records_of(first.ring).get(first.service_group, record)
+            summary = services_of(first.ring).get(first.service_group, summary)
+        if outage := _find_outage(members, record, summary, now):
+            yield outage
+
+
+def _groups(pods: Sequence[RingPod]) -> Iterable[list[RingPod]]:
     groups: dict[Hashable, list[RingPod]] = defaultdict(list)
     for pod in pods:
         if pod.injected and not pod.finished and pod.owner.kind != "Job":
             groups[_group_key(pod)].append(pod)
-    ready_workloads = {pod.workload for pod in pods if pod.ready}
-    records_of, services_of = cache(read_records), cache(read_services)
-    for members in groups.values():
-        first, ready = members[0], sum(pod.ready for pod in members)
-        if ready == len(members) and (ready > 1 or not first.leader_label):
-            continue
-        # While a rollout changes the ring or the group, the workload's other pods serve.
-        if not ready and any(pod.workload in ready_workloads for pod in members):
-            continue
-        ring = first.ring if first.has_leader_topology else None
-        records, services = (records_of(ring), services_of(ring)) if ring else ({}, {})
-        record, summary = records.get(first.service_group, NO_RECORD), services.get(first.service_group, GroupSummary())
-        for symptom, awaited in _symptoms(members, record, summary):
-            if active := list(filter(_is_wanted, awaited)):
-                deadline = _deadline(symptom, awaited, active, record)
-                if symptom is Symptom.NO_FOLLOWER and record.behind:  # A new pod must not hide a long outage.
-                    deadline = min(deadline, _deadline_alone(next(p for p in members if p.leader_label), record))
-            elif symptom is Symptom.NO_FOLLOWER and (active := list(filter(_is_wanted, members))):
-                deadline = _deadline_alone(active[0], record)
-            else:
-                continue
-            if record.changing_since and (record.in_sync or record.data_lost_at):  # New pods must not hide it either.
-                deadline = min(deadline, record.changing_since + REPLACEMENT_SECONDS)
-            if now >= deadline:
-                active.sort(key=lambda p: (not p.leader_label, not p.running_since, p.name))
-                yield Outage(symptom, active, record.synchronous)
-                break
+    return groups.values()
+
+
+def _serves(members: Sequence[RingPod], ready_workloads: Collection[Workload]) -> bool:
+    """Return whether the pods alone show that clients are served."""
+    ready = sum(pod.ready for pod in members)
+    if ready == len(members):
+        return ready > 1 or not members[0].leader_label
+    # While a rollout changes the ring or the group, the workload's other pods serve.
+    return not ready and any(pod.workload in ready_workloads for pod in members)
+
+
+def _find_outage(members: Sequence[RingPod], record: Record, summary: GroupSummary, now: float) -> Outage | None:
+    """Return the first symptom that has outlasted one of its deadlines."""
+    for symptom, awaited in _symptoms(members, record, summary):
+        active = list(filter(_is_wanted, awaited))
+        deadlines = [_deadline(symptom, awaited, active, record)] if active else []
+        # The other two deadlines keep new pods from hiding a long outage.
+        if symptom is Symptom.NO_FOLLOWER and (record.behind or not active):
+            deadlines.append(_deadline_alone(next(pod for pod in members if pod.leader_label), record))
+            active = active or list(filter(_is_wanted, members))
+        if record.changing_since and (record.in_sync or record.data_lost_at):
+            deadlines.append(record.changing_since + REPLACEMENT_SECONDS)
+        if active and now >= min(deadlines):
+            active.sort(key=lambda pod: (not pod.leader_label, not pod.running_since, pod.name))
+            return Outage(symptom, active, record.synchronous)
+    return None
 
 
 def needs_leader(pods: Sequence[RingPod], record: Record) -> bool:
@@ -169,7 +184,7 @@ def _deadline(symptom: Symptom, awaited: Sequence[RingPod], active: Sequence[Rin
 
 
 def _deadline_alone(leader: RingPod, record: Record) -> float:
-    """Return when it becomes an outage that a leader that needs a follower is the only pod of its group.
+    """Return when it becomes an outage that a leader has had no follower, whether or not new pods are starting.
 
     A follower that is still in sync has ended only seconds ago, or runs in a namespace that the caller has not read.
     """

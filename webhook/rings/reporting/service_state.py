@@ -21,7 +21,8 @@ from webhook.rings.core.service import SERVICE_STATE_LENGTH
 from webhook.rings.gossip.reported import FAILED_HOOKS, OPTIONAL_HOOKS
 from webhook.rings.observation.crash_loops import MIN_CRASHES
 from webhook.rings.observation.supervisors import LiveSupervisor
-from webhook.rings.reporting.health import NameSample, names_to_json, pod_names, read_count, read_name, read_names
+from webhook.rings.reporting.health import NameSample, pod_names, read_name
+from webhook.rings.reporting.health_json import names_to_json, read_count, read_names
 
 _MAX_BIND_PROBLEMS = 3
 _MAX_MISSING_EXPORTS = 8

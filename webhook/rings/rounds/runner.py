@@ -93,7 +93,7 @@ class RoundRunner:
             self._deliverer.record_sent(delivered.send(self._repeat_sender, repeated, now), now)
         else:
             # These are planned only now, because a failover must not wait for further probes.
-            is_allowed = _involves_no_doubted_member(leadership)
+            is_allowed = _involves_no_separated_member(leadership)
             is_hurried = any(group.is_changing for group in leadership.values())
             self._deliveries.after_elections(observed, delivered, is_allowed, now, hurried=is_hurried)
         self._schedule.update(observed, planned + delivered.planned, sent, leadership)
@@ -133,17 +133,17 @@ class RoundRunner:
         ring_is_old = is_old(self._deliverer.age.members, len(observed.supervisors))
         departed = self._history.recently_departed(now, ring_is_old=ring_is_old)
         repairs = plan_repairs(observed.supervisors, ended, departed, single_pod=len(observed.pods) == 1)
-        repairs = list(filter(_involves_no_doubted_member(leadership), repairs))
+        repairs = list(filter(_involves_no_separated_member(leadership), repairs))
         if any(group.is_changing for group in leadership.values()):
             # Checking that a pod is gone can take a second, and clients are waiting for the leader.
             return [repair for repair in repairs if repair.kind is not MessageKind.DEPARTURE]
         return repairs
 
 
-def _involves_no_doubted_member(leadership: Mapping[str, Leadership]) -> Callable[[Message], bool]:
+def _involves_no_separated_member(leadership: Mapping[str, Leadership]) -> Callable[[Message], bool]:
     """Return a test that fails for a message that would hide from a leader group that one of its members is cut off."""
-    doubted = {member_id for group in leadership.values() for member_id in group.doubted}
-    return lambda m: not (m.subject and {m.recipient.member_id, m.subject.member_id} & doubted)
+    separated = {member_id for group in leadership.values() for member_id in group.separated}
+    return lambda m: not (m.subject and {m.recipient.member_id, m.subject.member_id} & separated)
 
 
 def _watched(observed: Observation) -> list[RingPod]:

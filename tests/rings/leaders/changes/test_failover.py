@@ -24,7 +24,7 @@ from tests.rings.leaders.groups import (
     state,
     view,
 )
-from webhook.rings.leaders.changes.failover import doubted_members
+from webhook.rings.leaders.changes.failover import separated_members
 from webhook.rings.leaders.machine import decide
 from webhook.rings.leaders.record import Obstacle, Phase
 from webhook.rings.leaders.state import Prerequisite
@@ -142,7 +142,7 @@ def test_leader_that_notices_a_partition_before_its_followers_is_replaced() -> N
 def test_members_are_introduced_to_their_leader_at_once_if_they_are_back_from_a_cut(returned_at, doubted) -> None:
     followers = (replace(member(n, view(2, 3, dead=[1], leader=None)), returned_at=returned_at) for n in (2, 3))
     observed = group(leading(1, view(1, dead=[2, 3], leader=None)), *followers)
-    assert doubted_members(observed, decide(observed, state()).state) == doubted
+    assert separated_members(observed, decide(observed, state()).state) == doubted
 
 
 def test_quorum_is_that_of_the_group_and_not_of_the_ring() -> None:

@@ -71,17 +71,17 @@ def following_a() -> RoleCheck:
 @pytest.mark.parametrize(
     ("steps", "is_wrong"),
     [
-        ("doubt restart", True),
-        ("restart doubt", False),
+        ("gap restart", True),
+        ("restart gap", False),
         ("restart restart", False),
-        ("restart doubt restart", True),
+        ("restart gap restart", True),
     ],
 )
 def test_role_is_unknown_if_another_controller_may_have_changed_it_before_a_restart(steps: str, is_wrong: bool) -> None:
     check = following_a()
     for time, step in enumerate(steps.split(), 98):
-        if step == "doubt":
-            check.doubt(time)
+        if step == "gap":
+            check.record_gap(time)
         else:
             assert check.record_process(Process(None, time, False), time, has_served=False)
     check.record_census("a", 20, 110)
@@ -178,7 +178,7 @@ def test_appointment_is_in_a_higher_term_than_the_result_that_a_restarting_super
     assert {(message.rumor.candidate, message.rumor.term) for message in decision.messages} == {("id2", 20)}
 
 
-def test_ready_leader_in_a_doubted_role_hands_over_only_to_a_member_that_has_copied_it() -> None:
+def test_ready_leader_in_an_unconfirmed_role_hands_over_only_to_a_member_that_has_copied_it() -> None:
     members, just_appointed = (leading(adoption=WRONG), member(2)), replace(state(1, 2).record, leader=copy(1, NOW))
     before = replace(state(), record=just_appointed)
     handovers = [decide(group(*members, after=seconds), before).state.handover for seconds in (1, READINESS)]

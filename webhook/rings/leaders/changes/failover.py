@@ -30,7 +30,7 @@ def _failure_of_leader(group: Group, state: GroupState) -> ChangeReason | None:
         return appointment.what_became_of_leader(group, record)
     if leader.unreachable_since is not None:
         # As long as its group reaches it, only the controller is cut off.
-        is_lost = state.doubted_since is not None or (not group.reporting and leader.is_node_lost)
+        is_lost = state.suspected_since is not None or (not group.reporting and leader.is_node_lost)
         return ChangeReason.UNREACHABLE if is_lost or rules.is_fenced(group, record, leader) else None
     if leader.has_just_crashed(record.leader, group.now):
         return ChangeReason.CRASH_LOOP if leader.crash_looping else ChangeReason.SERVICE_CRASHED
@@ -45,8 +45,8 @@ def _is_cut_off(group: Group, state: GroupState, leader: Member) -> bool:
     the controller introduces them to the leader again, which would hide the partition. A leader that is just back from
     a cut has had no chance to refute it.
     """
-    is_doubted = state.doubted_since is not None and group.now - state.doubted_since >= timings.REFUTATION
-    if not is_doubted or leader.report is None or not group.has_majority_of_followers:
+    is_suspected = state.suspected_since is not None and group.now - state.suspected_since >= timings.REFUTATION
+    if not is_suspected or leader.report is None or not group.has_majority_of_followers:
         return False
     if replication.of(state.record).keeps_acknowledging(group, leader) and group.forced is None:
         return False
@@ -59,13 +59,13 @@ def _has_data(group: Group, record: Record, leader: Member) -> bool:
     return has_last_writes and rules.has_the_data(group, record, leader)
 
 
-def doubted_members(group: Group, state: GroupState) -> frozenset[str]:
+def separated_members(group: Group, state: GroupState) -> frozenset[str]:
     """Return the ids of a leader that has just lost most members, and of those it suspects, if it could be replaced.
 
     Members that are just back from a cut have lost it long ago, and need only an introduction. So do the first
     followers of a leader, which would otherwise join it `timings.ISOLATION` later.
     """
-    record, since, leader = state.record, state.doubted_since, group.running(state.record.leader)
+    record, since, leader = state.record, state.suspected_since, group.running(state.record.leader)
     if leader is None or since is None or group.now - since >= timings.ISOLATION:
         return frozenset()
     has_cut_ended = any(member.is_back_from_cut(group.now) for member in group.members)
@@ -78,33 +78,70 @@ def doubted_members(group: Group, state: GroupState) -> frozenset[str]:
 
 def replace_leader(group: Group, state: GroupState, failure: Failure) -> tuple[GroupState, Obstacle]:
     """Return the state with the best member that may lead, or else the obstacle."""
-    former, forced, reason = group.running(state.record.leader), group.forced, failure.reason
+    former = group.running(state.record.leader)
     if former and rules.time_to_step_down(group, state, former):
         return state, Obstacle.LEADER_UNREACHABLE
-    if forced and forced.report and (forced is not former or not _has_data(group, state.record, forced)):
+    if forced := _forced_successor(group, state.record, former):
         return appointment.with_leader(group, state, forced, ChangeReason.FORCED), Obstacle.NONE
 
-    record = losses.without_last_writes(group, losses.with_next_best_copies(group, state.record))
-    record = in_sync.with_advanced_copies(group, record)
-    state = replace(state, record=record)
-    with_data = [m for m in group.candidates if rules.has_the_data(group, record, m)]
-    if not with_data or _last_leader_is_starting(group, record, with_data):
+    state = replace(state, record=_with_remaining_copies(group, state.record))
+    with_data = _candidates_with_data(group, state.record)
+    if not with_data:
         return state, Obstacle.NO_DATA
-    allowed = [m for m in with_data if m is former or rules.rules_out_another_majority(group, record, m)]
-    best = after_failure(group, state, allowed, reason)
-    if best is None or _better_copy_is_joining(group, state, best, [m for m in with_data if m not in allowed]):
+
+    with_majority = _candidates_with_majority(group, state, with_data, failure.reason)
+    if not with_majority:
         return state, Obstacle.NO_MAJORITY
 
-    state = comparison.with_comparison(group, state, allowed)
+    state = comparison.with_comparison(group, state, with_majority)
     if comparison.is_comparing(group, state, failure.since):
         return state, Obstacle.COMPARING
-    allowed = [member for member in allowed if rules.has_every_acknowledged_write(group, record, member)]
-    successor = after_failure(group, state, allowed, reason)
+
+    complete = [member for member in with_majority if rules.has_every_acknowledged_write(group, state.record, member)]
+    successor = after_failure(group, state, complete, failure.reason)
     if successor is None:
         return state, Obstacle.LAST_WRITE_UNKNOWN
-    if successor is former:  # Its crash no longer counts.
-        return replace(state, record=replace(record, leader=former.copy(group.now, record.epoch))), Obstacle.NONE
-    return appointment.with_leader(group, state, successor, reason), Obstacle.NONE
+    return _with_successor(group, state, successor, failure.reason), Obstacle.NONE
+
+
+def _forced_successor(group: Group, record: Record, former: Member | None) -> Member | None:
+    """Return the member that a person has forced to lead. Forcing the last leader matters only if it lacks data."""
+    forced = group.forced
+    if forced and forced.report and (forced is not former or not _has_data(group, record, forced)):
+        return forced
+    return None
+
+
+def _with_remaining_copies(group: Group, record: Record) -> Record:
+    """Return the record without the copies that have ended, and with those that turn out to be as good."""
+    record = losses.with_next_best_copies(group, record)
+    record = losses.without_last_writes(group, record)
+    return in_sync.with_advanced_copies(group, record)
+
+
+def _candidates_with_data(group: Group, record: Record) -> list[Member]:
+    """Return the members that have the data (rule 1), or none while the last leader's volume is about to be back."""
+    with_data = [m for m in group.candidates if rules.has_the_data(group, record, m)]
+    return [] if _last_leader_is_starting(group, record, with_data) else with_data
+
+
+def _candidates_with_majority(
+    group: Group, state: GroupState, with_data: Sequence[Member], reason: ChangeReason
+) -> list[Member]:
+    """Return the members beside which no other can lead (rule 3), or none while a better one is about to join them."""
+    former = group.running(state.record.leader)
+    allowed = [m for m in with_data if m is former or rules.rules_out_another_majority(group, state.record, m)]
+    best = after_failure(group, state, allowed, reason)
+    if best is None or _better_copy_is_joining(group, state, best, [m for m in with_data if m not in allowed]):
+        return []
+    return allowed
+
+
+def _with_successor(group: Group, state: GroupState, successor: Member, reason: ChangeReason) -> GroupState:
+    record = state.record
+    if successor is group.running(record.leader):  # Its crash no longer counts.
+        return replace(state, record=replace(record, leader=successor.copy(group.now, record.epoch)))
+    return appointment.with_leader(group, state, successor, reason)
 
 
 def after_failure(group: Group, state: GroupState, allowed: Sequence[Member], reason: ChangeReason) -> Member | None:

@@ -27,7 +27,7 @@ def updated(group: Group, state: GroupState) -> GroupState:
     state = replace(state, record=losses.after_missed_appointment(group, record))
     is_copied = leader is not None and rules.has_the_data(group, state.record, leader)
     state = with_followers(group, state, leader if is_copied else None)
-    state = _with_doubts(group, state, leader)
+    state = _with_suspicion(group, state, leader)
     change = state.change
     if change and change.request and all(change.request != (m.pod.uid, m.pod.switchover) for m in group.members):
         change = replace(change, request=None)
@@ -72,11 +72,11 @@ def with_followers(group: Group, state: GroupState, leader: Member | None) -> Gr
     return replace(state, record=record, readiness=readiness, lagging_since=lagging)
 
 
-def _with_doubts(group: Group, state: GroupState, leader: Member | None) -> GroupState:
+def _with_suspicion(group: Group, state: GroupState, leader: Member | None) -> GroupState:
     """Return the state with the times at which the members have lost their leader, and have last reached it."""
     if leader and group.is_isolated(leader):
-        return replace(state, doubted_since=state.doubted_since or group.now)
-    return replace(state, doubted_since=None, reached_at=group.now if group.reporting else state.reached_at)
+        return replace(state, suspected_since=state.suspected_since or group.now)
+    return replace(state, suspected_since=None, reached_at=group.now if group.reporting else state.reached_at)
 
 
 def _with_reports(group: Group, state: GroupState, leader: Member | None) -> Record:

@@ -102,8 +102,8 @@ def after_restart_of_leader(group: Group, record: Record) -> Record:
     if member.claims_to_lead or (member.supervisor is not None and member.member_id == last.member_id):
         return after_unappointed_leader(group, record, member)
     may_have_led = member.is_ready and not status.shows_container_of(member.pod, last)
-    is_in_doubt = may_have_led and _has_older_data(group, record, member)
-    return replace(record, unverified_at=group.now // 1) if is_in_doubt else record
+    is_unverified = may_have_led and _has_older_data(group, record, member)
+    return replace(record, unverified_at=group.now // 1) if is_unverified else record
 
 
 def after_missed_appointment(group: Group, record: Record) -> Record:

@@ -37,7 +37,7 @@ class Rank(NamedTuple):
     lacks_last_leaders_volume: bool
     """Among members that have restarted, the last leader has the last writes."""
     is_unready: bool
-    is_readiness_doubted: bool
+    is_readiness_untrusted: bool
     was_never_ready: bool
     negated_followers: int
     """If members already follow it, a handover to it has begun."""
@@ -62,7 +62,7 @@ def best_successor(group: Group, state: GroupState, candidates: Iterable[Member]
             is_node_lost=member.is_node_lost,
             lacks_last_leaders_volume=not (data.has_restarted and member is group.holder(state.record.leader)),
             is_unready=not member.is_ready,
-            is_readiness_doubted=not state.readiness.trusts(group, state.record, member),
+            is_readiness_untrusted=not state.readiness.trusts(group, state.record, member),
             was_never_ready=not member.has_been_ready,
             negated_followers=-sum(other.follows(member) for other in group.reporting),
             is_canary=member.pod.template_hash != stable_templates[member.pod.workload],
