@@ -149,6 +149,24 @@ def test_switchover_warns_before_it_changes_the_leader_of_a_plan_that_fails(
     assert (result.exit_code, bool(api.patches)) == (0 if acts else 1, acts)
 
 
+@pytest.mark.parametrize(
+    ("target", "known", "warns"),
+    [
+        ("web-2", {}, True),
+        ("any", {}, False),
+        ("web-2", {"synchronous": True}, False),
+        ("web-2", {"min_position": 7}, False),
+    ],
+)
+def test_switchover_says_that_it_cannot_see_the_lag_of_a_named_pod(target, known, warns, api, monkeypatch) -> None:
+    monkeypatch.setattr(command, "successor", lambda *_: ring_pod(FOLLOWER))
+    records = to_text({"web.default": Record(in_sync=(copy_of(LEADER),), **known)})
+    ring_service = {"metadata": {"annotations": {LEADER_RECORDS: records}}}
+    api.update({"pods": [LEADER, FOLLOWER], "pods/web-1": LEADER, "services/habitat-ring-default": ring_service})
+    result = api.run("switchover", "deployment/web", f"--to={target}")
+    assert (result.exit_code, "cannot see whether web-2 has caught up" in result.stderr) == (0, warns)
+
+
 def test_forced_switchover_needs_a_running_target(api: FakeApiServer) -> None:
     api["pods"] = [pod(1, running=False), UNREADY]
     assert "--force needs --to POD" in error_message(api.run("switchover", "deployment/web", "--force"))

@@ -134,6 +134,27 @@ def test_fault_explains_only_a_write_that_it_can_have_lost(
     assert cause_of_loss(facts, Loss(Write(1, written_at, FORMER), Write(2, 100, FORMER), NEXT, 115)) is expected
 
 
+NAMED, LAGGING = Fault("switch_over", 99, 99, NEXT.pod), Fault("lag", 95, 103, NEXT.pod)
+
+
+@pytest.mark.parametrize(
+    ("package", "faults", "expected"),
+    [
+        (Package(), [LAGGING, NAMED], LostWrite.NAMED_LAGGING),
+        (Package(prints_position=True), [LAGGING, NAMED], None),
+        (Package(synchronous=True), [LAGGING, NAMED], None),
+        (Package(), [LAGGING, Fault("switch_over", 99, 99)], None),
+        (Package(), [LAGGING, Fault("switch_over", 50, 50, NEXT.pod)], None),
+        (Package(), [Fault("lag", 80, 88, NEXT.pod), NAMED], None),
+        (Package(), [Fault("lag", 95, 103, "web-2"), NAMED], None),
+    ],
+    ids=["excused", "position", "synchronous", "not named", "named long ago", "caught up", "another one lags"],
+)
+def test_switchover_excuses_a_loss_only_if_the_named_pod_lags_unseen(package, faults, expected) -> None:
+    facts = Facts(package, ("n3", "n4"), faults, [Copy(FORMER, {1, 2}, ready_at=10, existed_at=200)])
+    assert cause_of_loss(facts, Loss(Write(1, 98, FORMER), Write(2, 100, FORMER), NEXT, 103)) is expected
+
+
 @pytest.mark.parametrize(
     ("package", "expected"),
     [(Package(), SecondWriter.CUT_OFF), (Package(fences=True), None), (FENCED_BY_FOLLOWERS, None)],

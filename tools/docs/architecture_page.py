@@ -54,9 +54,7 @@ def _picture() -> Iterator[str]:
 
 
 def _label(folder: str) -> str:
-    """Return the name and the size of a folder. The size is rounded, so that few changes make the page stale."""
-    lines = sum(file.read_text().count("\n") for file in (SOURCE / folder).rglob("*.py"))
-    return f" {folder + '/':12}{round(lines, -3):6,} lines "
+    return f" {folder}/"
 
 
 def _table() -> Iterator[str]:

@@ -18,7 +18,7 @@ from webhook.common.findings.model import FindingKind
 from webhook.common.names.keys import DEFAULT_PREFIX, PREFIX, WRITTEN
 from webhook.common.objects.raw import controller_of
 from webhook.inject.annotations.consistency import STRICT_ENV
-from webhook.inject.annotations.options import REGISTRY, SECRET_OPTIONS, WORKLOAD_OPTIONS
+from webhook.inject.annotations.options import REGISTRY, WORKLOAD_OPTIONS
 from webhook.inject.reasons import Reason
 
 _UNTRUSTED_TEXT = re.compile(r'"[^"]*"?|\[(?!\d+])[^]]*]?|[\w.-]*[/_][\w./-]*\w', re.ASCII)
@@ -34,8 +34,8 @@ _TRUSTED_NAMES = frozenset(
         *WORKLOAD_OPTIONS,
         *(prefix + option.name for option in REGISTRY for prefix in (PREFIX, DEFAULT_PREFIX)),
         *STRICT_ENV,
-        *(env.name for _, env in SECRET_OPTIONS),
-        *("HAB_LICENSE", "POD_IP", "/hab", "/hab/pkgs", "/hab/sup"),
+        *(name for option in REGISTRY for name in option.variables),
+        *("POD_IP", "/hab", "/hab/pkgs", "/hab/sup"),
     }
 )
 """Names that the webhook itself uses, which are safe in Events."""

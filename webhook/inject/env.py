@@ -13,7 +13,8 @@ from webhook.common.findings.pod_warnings import PodWarning
 from webhook.inject import launch_script
 from webhook.inject.annotations.binds import BINDS_VARIABLE, UID_VARIABLE
 from webhook.inject.annotations.consistency import config_variable
-from webhook.inject.annotations.options import SECRET_OPTIONS
+from webhook.inject.annotations.declaration import option_text
+from webhook.inject.annotations.options import ENV_OPTIONS, LISTEN_OPTIONS, SECRET_OPTIONS
 from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.annotations.spec import SupervisorSpec, listen_port
 from webhook.inject.annotations.variables import escape_references
@@ -45,24 +46,15 @@ def desired_variables(
     """
     options, flags = spec.options, spec.command.flags
     desired = [_from_field(*_POD_IP), _from_field("POD_NAME", "metadata.name")]
-
-    # --local-gossip-mode cannot be used together with a listen address, even from the environment
-    # (testbed/supervisor.md#command-line).
-    if options.discovery != "none" and "--listen-gossip" not in flags:
-        desired.append(_literal("HAB_LISTEN_GOSSIP", f"0.0.0.0:{listen_port(options)}"))
-    if "--listen-http" not in flags:
-        # [::] also accepts IPv4, but fails where the kernel has no IPv6 (testbed/supervisor.md#gateway).
-        port = options.http_port
-        desired.append(_literal("HAB_LISTEN_HTTP", f"[::]:{port}" if spec.ipv6 else f"0.0.0.0:{port}"))
-    if "--listen-ctl" not in flags:
-        desired.append(_literal("HAB_LISTEN_CTL", f"127.0.0.1:{options.ctl_port}"))
+    desired += _listen_variables(spec)
     desired.append(_literal(*_START_TIMEOUT))
     if spec.in_ring:
         desired += [_literal("HABITAT_RING", options.ring), _literal(RING_SERVICE_VARIABLE, ring_service)]
     if binds := spec.service_binds:
         desired += [_from_field(UID_VARIABLE, "metadata.uid"), _literal(BINDS_VARIABLE, ",".join(map(str, binds)))]
-    if options.license:
-        desired.append(_literal("HAB_LICENSE", options.license))
+    for option, plain in ENV_OPTIONS:
+        if (value := getattr(options, option.field)) != option.default:
+            desired.append(_literal(plain.name, escape_references(option_text(value))))
     if has_launch_script:
         desired += [_literal(*variable) for variable in launch_script.desired_variables(spec).items()]
     if options.config and not options.config_from_env:
@@ -79,6 +71,23 @@ def desired_variables(
         desired.append(_literal("HOME", home))
     # No value means empty, which overrides envFrom. It must never override an injected variable.
     return desired + [{"name": name} for name in spec.masked_variables if all(name != v["name"] for v in desired)]
+
+
+def _listen_variables(spec: SupervisorSpec) -> list[Variable]:
+    options = spec.options
+    addresses = {
+        # --local-gossip-mode cannot be used together with a listen address, even from the environment
+        # (testbed/supervisor.md#command-line).
+        "gossip-port": "" if options.discovery == "none" else f"0.0.0.0:{listen_port(options)}",
+        # [::] also accepts IPv4, but fails where the kernel has no IPv6 (testbed/supervisor.md#gateway).
+        "http-port": f"[::]:{options.http_port}" if spec.ipv6 else f"0.0.0.0:{options.http_port}",
+        "ctl-port": f"127.0.0.1:{options.ctl_port}",
+    }
+    return [
+        _literal(listen.variable, address)
+        for option, listen in LISTEN_OPTIONS
+        if (address := addresses[option.name]) and listen.flag not in spec.command.flags
+    ]
 
 
 def has_pod_ip(container: Mapping[str, Any], collector: ProblemCollector) -> bool:

@@ -18,7 +18,7 @@ from webhook.admission.policy.values import NAMES
 from webhook.inject import InjectionContext, Reason, apply, inject
 from webhook.inject.annotations.context import Layer
 from webhook.inject.annotations.demands import single_values
-from webhook.inject.annotations.options import BY_NAME
+from webhook.inject.annotations.options import BY_NAME, ENV_OPTIONS, REGISTRY
 
 STREAM = {f"event-stream-{part}": BY_NAME[f"event-stream-{part}"].example for part in ("application", "environment")}
 STREAM |= {name: BY_NAME[name].example for name in ("event-stream-url", "event-stream-token-secret")}
@@ -40,8 +40,9 @@ VALUES = {
 """An allowed and a forbidden value, where the declaration does not lead to two."""
 
 LISTEN = {"http-port": "HTTP", "gossip-port": "GOSSIP", "ctl-port": "CTL"}
-VARIABLES = {"license": ["HAB_LICENSE"], "builder-url": ["HAB_BLDR_URL", "HAB_DEPOT_URL"], "config": ["HAB_REDIS"]}
+VARIABLES = {"builder-url": ["HAB_BLDR_URL", "HAB_DEPOT_URL"], "config": ["HAB_REDIS"]}
 VARIABLES |= {"ring-key": ["HAB_RING_KEY", "HAB_RING"]}
+VARIABLES |= {option.name: option.variables for option, _ in ENV_OPTIONS}
 
 
 def values_of(name):
@@ -50,7 +51,10 @@ def values_of(name):
         return VALUES[name]
     if words := option.kind.schema.get("enum"):
         return words[0], words[-1]
-    return ("2001", "2002") if option.example.isdigit() else ("good", "bad")
+    for pair in (("2001", "2002"), ("1", "2")) if option.example.isdigit() else (("good", "bad"),):
+        if not any(map(option.kind.describe_problem, pair)):
+            return pair
+    raise AssertionError(f"add two valid values of {name} to VALUES in {__file__}")
 
 
 def annotations(name, **more):
@@ -131,6 +135,23 @@ def rule_for(kind, name):
     good, bad = values_of(name)
     denied = [bad, "b:*"] if name == "bind" else [bad]
     return f"{kind}: " + json.dumps({name: {"allow": [good], "deny": denied, "force": good}[kind]})
+
+
+READ_FROM_THE_POD = {"stateless", "checks-replication"}
+"""The options that the controller reads from their annotations, which is why they can have no default."""
+
+
+@pytest.mark.parametrize("name", [option.name for option in REGISTRY if option.name not in READ_FROM_THE_POD])
+def test_option_has_an_effect(name):
+    def patch(text):
+        needs = {"topology": "leader"} if name.startswith("leader-") else {}
+        pod = a_pod(annotations(name, files_secret="a", **needs) | {name: text}, spec={"subdomain": "members"})
+        pod["spec"]["volumes"] = [{"name": "good", "emptyDir": {}}]
+        pod["spec"]["containers"][0] |= {"command": ["/own.sh"]} if name == "entrypoint" else {}
+        return [operation for operation in inject(pod).operations if not operation["path"].endswith("~1injected")]
+
+    first, second = map(patch, values_of(name))
+    assert first != second, f"{name} changes no pod: declare its flag, env, or secret, or implement it in inject/"
 
 
 @pytest.mark.parametrize("kind", ["allow", "deny", "force"])

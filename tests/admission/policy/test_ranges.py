@@ -8,7 +8,7 @@ from testbed.samples.pods import a_pod, with_redis
 from webhook.admission.policy.policy import Policy
 from webhook.diagnosis.explain.installation_context import InstallationContext
 from webhook.inject import EngineSettings, inject
-from webhook.inject.annotations.options import REGISTRY
+from webhook.inject.annotations.options import BY_NAME, REGISTRY
 
 
 def is_refused(name, value, allowed):
@@ -21,7 +21,8 @@ def is_refused(name, value, allowed):
 
 @pytest.mark.parametrize("name", [option.name for option in REGISTRY if "whole number" in option.kind.allowed])
 def test_range_limits_a_whole_number(name):
-    assert [is_refused(name, value, {"max": 10}) for value in ("10", "11")] == [False, True]
+    value = BY_NAME[name].example
+    assert [is_refused(name, value, {"max": int(value) - less}) for less in (0, 1)] == [False, True]
 
 
 @pytest.mark.parametrize("name", ["restart-delay", "pre-stop-sleep"])

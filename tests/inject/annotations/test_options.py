@@ -11,6 +11,7 @@ from tests.support.annotation_sets import BAD
 from webhook.common.findings.links import DOCS_URL
 from webhook.inject import inject
 from webhook.inject.annotations.declaration import Option
+from webhook.inject.annotations.kinds import BOOLEAN
 from webhook.inject.annotations.options import REGISTRY
 from webhook.inject.workloads import workload_settings
 
@@ -24,6 +25,7 @@ def test_example_is_valid_and_matches_the_schema(option: Option) -> None:
     assert pattern is None or re.search(pattern, option.example)
     assert option.example in option.kind.schema.get("enum", [option.example])
     assert option.doc
+    assert option.kind is not BOOLEAN or option.scope == ("pod",), 'a policy needs kinds.choice("true", "false")'
     assert option.becomes
     assert option.kind.allowed
 

@@ -15,26 +15,19 @@ from webhook.common.names.keys import PREFIX
 from webhook.common.names.rings import Ring
 from webhook.inject.annotations.config_from_env import CONFIG_FROM_ENV
 from webhook.inject.annotations.consistency import STRICT_ENV, config_variable
-from webhook.inject.annotations.container import OWN_KEY_FLAGS, OWN_KEY_VARIABLES, ContainerSettings
+from webhook.inject.annotations.container import ContainerSettings
 from webhook.inject.annotations.context import ARGS, ENV
+from webhook.inject.annotations.declaration import Option
 from webhook.inject.annotations.demands import MAYBE_MISSING, NOT_IN_POD, Action, Demand, Violation, quote_option_value
-from webhook.inject.annotations.options import BY_NAME, FLAG_OPTIONS, SECRET_OPTIONS, Options
+from webhook.inject.annotations.options import BY_NAME, ENV_OPTIONS, REGISTRY, Options
 from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.annotations.variables import is_unresolved, possibly_unset_variables
 
-_VARIABLES: Mapping[str, tuple[str, ...]] = {
-    "license": ("HAB_LICENSE",),
-    "builder-url": ("HAB_BLDR_URL", "HAB_DEPOT_URL"),
-    "ring-key": OWN_KEY_VARIABLES,
-    **{option.name: (env.name,) for option, env in SECRET_OPTIONS},
-}
-"""The variables that the Supervisor reads for each option, strongest first (testbed/supervisor.md#environment)."""
-
-_SECRET_FLAGS = {"ring-key": OWN_KEY_FLAGS, "event-stream-token-secret": ("--event-stream-token",)}
-"""Flags with which a container can replace the Secret that an option names."""
+_VARIABLES: Mapping[str, tuple[str, ...]] = {option.name: option.variables for option in REGISTRY if option.variables}
 
 _CONFIG_FILE_OPTIONS = frozenset(
-    {option.name for option, _ in FLAG_OPTIONS} | {"http-port", "gossip-port", "ctl-port", "discovery", *_SECRET_FLAGS}
+    {option.name for option in REGISTRY if option.flag or option.listen or option.alternatives.secret_flags}
+    | {"discovery"}
 )
 """Options that the Supervisor's configuration file can set, even if args or env set them.
 
@@ -48,11 +41,8 @@ _FILE_MAY_SET = "the Supervisor's configuration file may set"
 
 _HIDDEN_SETTINGS = Violation("config-from-env", "it adds values to config that the rule cannot check", "remove it")
 
-_PLAIN_VALUE_OPTIONS = frozenset({"license", "builder-url"})
-"""Options whose variables hold the value of the option. The variables of the others hold the content of a Secret."""
-
-_NEVER_EMPTY = STRICT_ENV | {"HAB_LICENSE"}
-"""Variables that make the Supervisor exit if they are empty."""
+_NEVER_EMPTY = STRICT_ENV | {env.name for _, env in ENV_OPTIONS}
+"""Variables that may make the Supervisor exit if they are empty."""
 
 
 class StatedValues(NamedTuple):
@@ -104,7 +94,7 @@ class ComplianceChecker:
     def _apply_container_settings(self, option: str, variables: Iterable[str]) -> None:
         """Let the container's own variables and flags override an option. An empty variable sets nothing."""
         command, env = self.container.command, self.container.env
-        flags = _SECRET_FLAGS.get(option, ())
+        flags = BY_NAME[option].alternatives.secret_flags
         if any(any(command.flags.get(flag, ())) for flag in flags):
             self.values[option], self.container_sources[option] = NOT_IN_POD, ARGS
             return
@@ -141,11 +131,15 @@ class ComplianceChecker:
             return ()
         if variable in self.possibly_unset:
             return (MAYBE_MISSING,)
-        return (value if option in _PLAIN_VALUE_OPTIONS and not is_unresolved(value) else NOT_IN_POD,)
+        if value is None or is_unresolved(value) or variable not in BY_NAME[option].value_variables:
+            return (NOT_IN_POD,)
+        return (_parse_variable(BY_NAME[option], value),)
 
     def _is_injected(self, option: str) -> bool:
         """Return whether the webhook sets the option's variable in `env`, which takes precedence over `envFrom`."""
-        return getattr(self.options, BY_NAME[option].field) not in (None, "none")
+        declared = BY_NAME[option]
+        value = getattr(self.options, declared.field)
+        return value != declared.default if declared.env else value not in (None, "none")
 
     def is_set_by_container(self, field: str) -> bool:
         """Return whether the container's own args, variables, or files set an option, or may set it."""
@@ -248,6 +242,13 @@ class ComplianceChecker:
         if source == ARGS:
             return self.container.args_field
         return f"{self.container.field}.{ENV}" if source == ENV else BY_NAME[name].key
+
+
+def _parse_variable(option: Option, text: str) -> Any:
+    """Return the value that a rule judges. The Supervisor may accept a number that we do not, such as 010."""
+    if isinstance(option.kind.parse(option.example), str):
+        return text
+    return NOT_IN_POD if option.kind.describe_problem(text) else option.kind.parse(text)
 
 
 def _option_name(field: str) -> str:

@@ -40,6 +40,33 @@ class Flag:
 
 
 @dataclass(frozen=True, slots=True)
+class Env:
+    """The environment variable that gets the text of an option, unless the option has its built-in default."""
+
+    name: str
+
+
+@dataclass(frozen=True, slots=True)
+class Listen:
+    """The flag and the variable for an address of the Supervisor, whose port the option sets."""
+
+    flag: str
+    variable: str
+
+
+@dataclass(frozen=True, slots=True)
+class Alternatives:
+    """Further ways in which a container can give the Supervisor the same setting. A policy has to judge them, too."""
+
+    value_variables: tuple[str, ...] = ()
+    """Variables that hold the value of the option, the strongest first."""
+
+    secret_variables: tuple[str, ...] = ()
+    secret_flags: tuple[str, ...] = ()
+    """These two replace the Secret that the option names."""
+
+
+@dataclass(frozen=True, slots=True)
 class SecretEnv:
     """An environment variable that gets its value from a key of the Secret that the option names."""
 
@@ -77,9 +104,25 @@ class Option:
     group: str
     """The heading under which the documentation lists the option."""
 
+    env: Env | None = None
+    listen: Listen | None = None
+    alternatives: Alternatives = Alternatives()
+
     @property
     def key(self) -> str:
         return PREFIX + self.name
+
+    @property
+    def value_variables(self) -> tuple[str, ...]:
+        """The variables whose text is a value of the option."""
+        own = (self.env.name,) if self.env else ()
+        return (*own, *self.alternatives.value_variables)
+
+    @property
+    def variables(self) -> tuple[str, ...]:
+        """All variables that can override the option, the strongest first (testbed/supervisor.md#environment)."""
+        own = (self.secret.name,) if self.secret else ()
+        return (*self.value_variables, *own, *self.alternatives.secret_variables)
 
 
 def option(
@@ -87,26 +130,37 @@ def option(
     doc: str,
     *,
     example: str,
+    since: str,
     becomes: str = "",
     default: Any = None,
     scope: tuple[Scope, ...] = EVERYWHERE,
-    since: str = FIRST_VERSION,
     flag: Flag | None = None,
+    env: Env | None = None,
     secret: SecretEnv | None = None,
+    listen: Listen | None = None,
+    alternatives: Alternatives | None = None,
     off_value: str | None = None,
     unset: tuple[Any, ...] = (),
     heading: str = "",
 ) -> Any:
     """Declare an annotation as a field of `Options`.
 
-    `becomes` can be omitted if the option only sets its flag or its variable. `heading` starts a section of the
-    documentation, which extends to the next heading. The return type is Any, so that the field's own annotation
-    applies.
+    `flag`, `env`, and `secret` are injected without further code. `becomes` only describes any other effect. `since` is
+    the first version that has the option, such as "0.7". `heading` starts a section of the documentation, which extends
+    to the next heading. The return type is Any, so that the field's own annotation applies.
     """
     if flag and not becomes:
         becomes = f"{flag.name}, one for each" if flag.repeat else ", ".join(flag.names)
-    elif secret and not becomes:
-        becomes = f"env {secret.name}"
+    elif (variable := env or secret) and not becomes:
+        becomes = f"env {variable.name}"
     metadata = {"kind": kind, "doc": doc, "becomes": becomes, "example": example, "default": default, "scope": scope}
     metadata |= {"since": since, "flag": flag, "secret": secret, "off_value": off_value, "unset": unset}
+    metadata |= {"env": env, "listen": listen, "alternatives": alternatives or Alternatives()}
     return field(default=default, metadata=metadata | {"group": heading})
+
+
+def option_text(value: object) -> str:
+    """Return a parsed value as an annotation spells it."""
+    if isinstance(value, bool):
+        return str(value).lower()
+    return ",".join(value) if isinstance(value, tuple) else str(value)

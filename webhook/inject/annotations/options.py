@@ -1,8 +1,8 @@
 """Every habitat.sh/* annotation, declared once. To add an annotation, add a field to `Options`.
 
 A field declares the annotation's kind, its effect, and its documentation. The parser (`resolve.py`), the injected flags
-(`inject/args.py`), the command `habitat-webhook annotations`, docs/reference/annotations.md and the policy's JSON
-Schema are all derived from these fields.
+and variables (`inject/args.py`, `inject/env.py`), what a policy checks (`compliance.py`), its JSON Schema, the
+playground, `habitat-webhook annotations`, and docs/reference/annotations.md are all derived from these fields.
 
 The names of the fields are a stored format: they are the names of the annotations, and part of the digest in a pod.
 """
@@ -15,7 +15,17 @@ from typing import Any
 
 from webhook.common.names.rings import RING
 from webhook.inject.annotations import kinds
-from webhook.inject.annotations.declaration import POD_OR_POLICY, Flag, Option, SecretEnv, option
+from webhook.inject.annotations.container import OWN_KEY_FLAGS, OWN_KEY_VARIABLES
+from webhook.inject.annotations.declaration import (
+    POD_OR_POLICY,
+    Alternatives,
+    Env,
+    Flag,
+    Listen,
+    Option,
+    SecretEnv,
+    option,
+)
 
 
 @dataclass(frozen=True)
@@ -27,6 +37,7 @@ class Options:
         "true: inject the pod, even if its namespace is not labeled. false: never inject it.",
         becomes="the decision to inject",
         example="false",
+        since="0.1",
         scope=("pod",),
         heading="Which pods are injected",
     )
@@ -35,6 +46,7 @@ class Options:
         "The container that runs the Supervisor, if the pod has several.",
         becomes="the target container",
         example="redis",
+        since="0.1",
         scope=POD_OR_POLICY,
     )
     entrypoint: str = option(
@@ -42,6 +54,7 @@ class Options:
         "custom: the container has its own `command`, which passes its args on to the Supervisor.",
         becomes="permission to inject a container with its own command",
         example="custom",
+        since="0.1",
         default="habitat",
         scope=POD_OR_POLICY,
     )
@@ -50,6 +63,7 @@ class Options:
         "The name of the Habitat package. Not needed if `package` or the container's `run origin/name` names it.",
         becomes="probe paths, label habitat.sh/service, directories below /hab",
         example="redis",
+        since="0.1",
         scope=POD_OR_POLICY,
         heading="The service",
     )
@@ -58,6 +72,7 @@ class Options:
         "The package to run, if it is not the one that the image was exported for.",
         becomes="args: run <identifier>",
         example="core/redis",
+        since="0.1",
         unset=(None,),
         scope=POD_OR_POLICY,
     )
@@ -69,6 +84,7 @@ class Options:
         ),
         becomes="--group, probe paths, label habitat.sh/group",
         example="production",
+        since="0.1",
         default="default",
         flag=Flag("--group"),
     )
@@ -77,6 +93,7 @@ class Options:
         "The organization, appended to the service group as @org. Binds to the group have to include it.",
         becomes="--org, probe paths",
         example="acme",
+        since="0.1",
         flag=Flag("--org"),
     )
     topology: str = option(
@@ -84,6 +101,7 @@ class Options:
         "leader: the members of the group elect a leader. Groups of one or two work, but three are recommended.",
         becomes="--topology, label habitat.sh/topology",
         example="leader",
+        since="0.1",
         default="standalone",
         flag=Flag("--topology"),
     )
@@ -125,8 +143,9 @@ class Options:
     license: str | None = option(
         kinds.choice("accept-no-persist", "accept"),
         "Accepts Chef's license. Without it, the Supervisor exits.",
-        becomes="env HAB_LICENSE",
+        env=Env("HAB_LICENSE"),
         example="accept-no-persist",
+        since="0.1",
     )
     bind: tuple[str, ...] = option(
         kinds.list_of(kinds.BIND),
@@ -134,6 +153,7 @@ class Options:
         "If that has several ports, add :PORT with a name or a number. "
         "name:service.group binds to each member of a service group in the ring.",
         example="database:service/postgresql",
+        since="0.1",
         default=(),
         scope=POD_OR_POLICY,
         flag=Flag("--bind", repeat=True),
@@ -142,6 +162,7 @@ class Options:
         kinds.choice("strict", "relaxed"),
         "strict or unset: the service starts when every bind is available. relaxed: it starts at once.",
         example="relaxed",
+        since="0.1",
         flag=Flag("--binding-mode"),
         unset=("strict",),
     )
@@ -149,6 +170,7 @@ class Options:
         kinds.choice("none", "at-once", "rolling"),
         "at-once and rolling install new releases from Builder in running pods. none or unset: nothing is installed.",
         example="none",
+        since="0.1",
         flag=Flag("--strategy"),
         unset=("none",),
         heading="Updates",
@@ -158,6 +180,7 @@ class Options:
         "latest or unset: the newest release in the channel. track-channel: whatever the channel has, even an older "
         "release. Needs Supervisor 1.5.56 or newer; older ones exit.",
         example="track-channel",
+        since="0.1",
         flag=Flag("--update-condition"),
         unset=("latest",),
     )
@@ -165,6 +188,7 @@ class Options:
         kinds.CHANNEL,
         "The Builder channel to get packages from. Unset: stable with Supervisor 1.6, and base with 2.",
         example="stable",
+        since="0.1",
         flag=Flag("--channel"),
         unset=("stable", "base"),
     )
@@ -172,19 +196,23 @@ class Options:
         kinds.URL,
         "The address of Builder.",
         example="https://bldr.example.com",
+        since="0.1",
         flag=Flag("--url"),
+        alternatives=Alternatives(value_variables=("HAB_BLDR_URL", "HAB_DEPOT_URL")),
         unset=(None,),
     )
     builder_auth_secret: str | None = option(
         kinds.OBJECT,
         "A Secret whose key `token` holds the token for Builder.",
         example="builder-token",
+        since="0.1",
         secret=SecretEnv("HAB_AUTH_TOKEN", "token"),
     )
     service_update_period: int | None = option(
         kinds.SECONDS,
         "Seconds between two checks for a new release. Unset: 60. Needs Supervisor 1.6.48 or newer; older ones exit.",
         example="300",
+        since="0.1",
         flag=Flag("--service-update-period"),
         unset=(60,),
     )
@@ -193,6 +221,7 @@ class Options:
         "The configuration as TOML, less than 128 KiB. Values in `config-secret` or `config-map` take precedence.",
         becomes="env HAB_<PACKAGE>",
         example="timeout = 300",
+        since="0.1",
         scope=POD_OR_POLICY,
         heading="Configuration and data",
     )
@@ -212,6 +241,7 @@ class Options:
         "A Secret whose key `user.toml` holds the configuration. By default, changes reach running services.",
         becomes="directory mount at /hab/user/<service>/config",
         example="redis-config",
+        since="0.1",
         scope=POD_OR_POLICY,
     )
     config_map: str | None = option(
@@ -219,6 +249,7 @@ class Options:
         "A ConfigMap whose key `user.toml` holds the configuration. By default, changes reach running services.",
         becomes="directory mount at /hab/user/<service>/config",
         example="redis-config",
+        since="0.1",
         scope=POD_OR_POLICY,
     )
     files_secret: str | None = option(
@@ -226,6 +257,7 @@ class Options:
         "A Secret whose keys become files of the service. Changes reach only new pods.",
         becomes="init container that copies them to /hab/svc/<service>/files",
         example="redis-files",
+        since="0.1",
         scope=POD_OR_POLICY,
     )
     config_update: str = option(
@@ -242,6 +274,7 @@ class Options:
         "A PersistentVolumeClaim for the service's data.",
         becomes="mount at /hab/svc/<service>/data",
         example="redis-data",
+        since="0.1",
         scope=POD_OR_POLICY,
     )
     data_volume: str | None = option(
@@ -249,6 +282,7 @@ class Options:
         "A volume of the pod, or a volumeClaimTemplate of the StatefulSet, for the service's data.",
         becomes="mount at /hab/svc/<service>/data",
         example="data",
+        since="0.1",
         scope=POD_OR_POLICY,
     )
     ring: str = option(
@@ -256,6 +290,7 @@ class Options:
         "The ring that the pod joins. For a shared ring in another namespace: name.namespace.",
         becomes="label habitat.sh/ring, env HABITAT_RING",
         example="payments",
+        since="0.1",
         default="default",
         heading="Ring",
     )
@@ -264,7 +299,9 @@ class Options:
         "The key that encrypts the ring. managed: the controller creates it. none: no key. Otherwise the name of a "
         "Secret whose key `ring-key` holds it.",
         becomes="env HAB_RING_KEY",
+        alternatives=Alternatives(secret_variables=OWN_KEY_VARIABLES, secret_flags=OWN_KEY_FLAGS),
         example="ring-key-of-payments",
+        since="0.1",
         default="managed",
         off_value="none",
     )
@@ -273,12 +310,14 @@ class Options:
         "How the Supervisor finds its first peer. services: it has none, and binds only to Services.",
         becomes="--peer-watch-file, --peer or --local-gossip-mode",
         example="managed",
+        since="0.1",
         default="managed",
     )
     peer: tuple[str, ...] = option(
         kinds.list_of(kinds.PEER),
         "Peers of a ring outside the cluster, as host[:port]. Implies `discovery: external`.",
         example="hab-bastion.example.com:9638",
+        since="0.1",
         default=(),
         flag=Flag("--peer", repeat=True),
     )
@@ -308,7 +347,9 @@ class Options:
         "The port for gossip, in UDP and TCP. With `discovery: services`, the Supervisor listens on the next one.",
         becomes="env HAB_LISTEN_GOSSIP, two container ports",
         example="9638",
+        since="0.1",
         default=9638,
+        listen=Listen("--listen-gossip", "HAB_LISTEN_GOSSIP"),
         heading="Ports and probes",
     )
     http_port: int = option(
@@ -316,20 +357,25 @@ class Options:
         "The port of the Supervisor's HTTP gateway.",
         becomes="env HAB_LISTEN_HTTP, a container port, probes",
         example="9631",
+        since="0.1",
         default=9631,
+        listen=Listen("--listen-http", "HAB_LISTEN_HTTP"),
     )
     ctl_port: int = option(
         kinds.PORT,
         "The port of the control gateway, on the loopback interface.",
         becomes="env HAB_LISTEN_CTL",
         example="9632",
+        since="0.1",
         default=9632,
+        listen=Listen("--listen-ctl", "HAB_LISTEN_CTL"),
     )
     probes: tuple[str, ...] = option(
         kinds.PROBES,
         "The probes to add. Probes that the container already has stay as they are.",
         becomes="readinessProbe, startupProbe, livenessProbe",
         example="readiness,startup",
+        since="0.1",
         default=kinds.PROBE_NAMES,
         off_value="none",
     )
@@ -367,12 +413,14 @@ class Options:
         "A Secret whose key `token` protects the HTTP gateway. The probes send it. The controller cannot, so prefer "
         "`gateway-auth`.",
         example="gateway-token",
+        since="0.1",
         secret=SecretEnv("HAB_SUP_GATEWAY_AUTH_TOKEN", "token"),
     )
     health_check_interval: int | None = option(
         kinds.SECONDS,
         "How often the service's health-check hook runs, in seconds. The Supervisor's default is 30.",
         example="5",
+        since="0.1",
         flag=Flag("--health-check-interval"),
         unset=(30,),
     )
@@ -382,6 +430,7 @@ class Options:
         "pod's grace period also limits the latter. Unset: 8, unless the package names a time for restarts, or the "
         "pod has a grace period above 30.",
         example="8",
+        since="0.1",
         flag=Flag("--shutdown-timeout"),
         unset=(8,),
     )
@@ -399,6 +448,7 @@ class Options:
         kinds.choice("text", "json"),
         "json: the Supervisor writes one JSON object per line.",
         example="json",
+        since="0.1",
         default="text",
         flag=Flag("--json-logging", switch="json"),
         heading="Logs and events",
@@ -407,36 +457,43 @@ class Options:
         kinds.WORD,
         "The application's name in Chef Automate.",
         example="shop",
+        since="0.1",
         flag=Flag("--event-stream-application"),
     )
     event_stream_environment: str | None = option(
         kinds.WORD,
         "The environment's name in Chef Automate.",
         example="production",
+        since="0.1",
         flag=Flag("--event-stream-environment"),
     )
     event_stream_site: str | None = option(
         kinds.WORD,
         "The site's name in Chef Automate.",
         example="frankfurt",
+        since="0.1",
         flag=Flag("--event-stream-site"),
     )
     event_stream_url: str | None = option(
         kinds.EVENT_URL,
         "The address of the event stream. Also set the application, the environment and the token.",
         example="automate.example.com:4222",
+        since="0.1",
         flag=Flag("--event-stream-url"),
     )
     event_stream_token_secret: str | None = option(
         kinds.OBJECT,
         "A Secret whose key `token` holds the token for Chef Automate.",
         example="automate-token",
+        since="0.1",
         secret=SecretEnv("HAB_AUTOMATE_AUTH_TOKEN", "token"),
+        alternatives=Alternatives(secret_flags=("--event-stream-token",)),
     )
     event_meta: tuple[str, ...] = option(
         kinds.list_of(kinds.META),
         "Key=value pairs that are added to every event.",
         example="team=payments,tier=1",
+        since="0.1",
         default=(),
         flag=Flag("--event-meta", repeat=True),
     )
@@ -468,6 +525,10 @@ REGISTRY = tuple(_declared_options())
 BY_NAME: Mapping[str, Option] = {declared.name: declared for declared in REGISTRY}
 FLAG_OPTIONS: tuple[tuple[Option, Flag], ...] = tuple(
     (declared, declared.flag) for declared in REGISTRY if declared.flag
+)
+ENV_OPTIONS: tuple[tuple[Option, Env], ...] = tuple((declared, declared.env) for declared in REGISTRY if declared.env)
+LISTEN_OPTIONS: tuple[tuple[Option, Listen], ...] = tuple(
+    (declared, declared.listen) for declared in REGISTRY if declared.listen
 )
 SECRET_OPTIONS: tuple[tuple[Option, SecretEnv], ...] = tuple(
     (declared, declared.secret) for declared in REGISTRY if declared.secret

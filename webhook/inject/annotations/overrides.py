@@ -16,18 +16,12 @@ from webhook.inject.annotations.context import ARGS, ENV, POD
 from webhook.inject.annotations.declaration import Flag, Option
 from webhook.inject.annotations.flag_values import check_flags
 from webhook.inject.annotations.kinds import MAX_ITEMS
-from webhook.inject.annotations.options import BY_NAME, FLAG_OPTIONS
+from webhook.inject.annotations.options import FLAG_OPTIONS, LISTEN_OPTIONS
 from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.annotations.variables import is_unresolved
 
-_LISTEN_OPTIONS = (
-    (BY_NAME["http-port"], "--listen-http", "HAB_LISTEN_HTTP"),
-    (BY_NAME["gossip-port"], "--listen-gossip", "HAB_LISTEN_GOSSIP"),
-    (BY_NAME["ctl-port"], "--listen-ctl", "HAB_LISTEN_CTL"),
-)
-
 FIELD_BY_FLAG = {name: option.field for option, flag in FLAG_OPTIONS for name in flag.names} | {
-    flag: option.field for option, flag, _ in _LISTEN_OPTIONS
+    listen.flag: option.field for option, listen in LISTEN_OPTIONS
 }
 """The field that each flag sets."""
 
@@ -155,7 +149,8 @@ class ContainerOverrides:
     def apply_listen_addresses(self) -> None:
         """Apply the ports that the user's flags or environment set. Flags override the environment."""
         flags, env = self.container.command.flags, self.container.env
-        for option, flag, variable in _LISTEN_OPTIONS:
+        for option, listen in LISTEN_OPTIONS:
+            flag, variable = listen.flag, listen.variable
             text: str | None
             if flags.get(flag):
                 text, source = flags[flag][-1], ARGS

@@ -11,7 +11,7 @@ from webhook.diagnosis.web.playground.added import Added
 from webhook.inject.annotations.config_from_env import LAUNCHER_VARIABLE
 from webhook.inject.annotations.consistency import config_variable
 from webhook.inject.annotations.context import ARGS, BUILT_IN, ENV, POD
-from webhook.inject.annotations.options import BY_NAME, FLAG_OPTIONS, SECRET_OPTIONS
+from webhook.inject.annotations.options import BY_NAME, FLAG_OPTIONS, LISTEN_OPTIONS, REGISTRY
 from webhook.inject.annotations.spec import SupervisorSpec
 from webhook.inject.files import CONFIG_COPY_VOLUME, CONFIG_VOLUME, COPIER, FILES_VOLUME
 from webhook.inject.launch_script import SCRIPT_VOLUME
@@ -27,16 +27,13 @@ _SOURCES = {
 
 _OPTIONS: Mapping[str, tuple[str, ...]] = {
     **{name: (option.name,) for option, flag in FLAG_OPTIONS for name in flag.names},
-    **{env.name: (option.name,) for option, env in SECRET_OPTIONS},
+    **{name: (option.name,) for option in REGISTRY for name in option.variables},
+    **{listen.variable: (option.name,) for option, listen in LISTEN_OPTIONS},
+    # The other parts come from code of their own.
     "--peer-watch-file": ("discovery",),
     "--local-gossip-mode": ("discovery",),
-    "HAB_LISTEN_GOSSIP": ("gossip-port",),
-    "HAB_LISTEN_HTTP": ("http-port",),
-    "HAB_LISTEN_CTL": ("ctl-port",),
     "HABITAT_RING": ("ring",),
     "HABITAT_RING_SERVICE": ("ring",),
-    "HAB_LICENSE": ("license",),
-    "HAB_RING_KEY": ("ring-key",),
     "HAB_SUP_GATEWAY_AUTH_TOKEN": ("gateway-auth-secret", "gateway-auth"),
     "HAB_SUP_HTTP_THREADS": ("gateway-auth",),
     "RUST_LOG": ("gateway-auth",),
@@ -156,7 +153,11 @@ class Causes:
 
     def __init__(self, spec: SupervisorSpec) -> None:
         self._spec = spec
-        self._settings = {value.option: value for value in effective_settings(spec)}
+        self._settings = {
+            setting.option: setting
+            for setting in effective_settings(spec)
+            if (setting.source, setting.value) != (BUILT_IN, BY_NAME[setting.option].off_value)
+        }
 
     def explain(self, added: Added) -> InjectionCause:
         name = _value_name(added)
