@@ -4,6 +4,7 @@ import pytest
 
 from testbed.samples.pods import a_pod, patched, with_redis
 from webhook.inject import EngineSettings, InjectionContext, inject, uninject
+from webhook.inject.annotations.shape import type_problems
 
 SHOP = InjectionContext("shop")
 DOMAIN = "members.shop.svc.cluster.local"
@@ -51,3 +52,9 @@ def test_domain_that_another_webhook_adds_keeps_its_place():
 def test_pod_whose_names_cannot_resolve_is_admitted_with_a_warning(fields, cure):
     assert any(text.endswith(cure) for text in inject(member(**fields), SHOP).advice)
     assert patched(member(**fields), SHOP)["spec"].get("dnsConfig") == fields.get("dnsConfig")
+
+
+@pytest.mark.parametrize("config", [[], {"searches": "${DOMAINS}"}])
+def test_malformed_dns_config_matters_only_with_the_option(config):
+    assert inject(member(dnsConfig=config)).problems[0].where.startswith("spec.dnsConfig")
+    assert not type_problems(a_pod(spec={"dnsConfig": config}), "")

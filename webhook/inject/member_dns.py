@@ -14,11 +14,13 @@ from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.objects.raw import mapping, sequence, string
 from webhook.inject.annotations.context import InjectionContext
 from webhook.inject.annotations.problems import ProblemCollector
+from webhook.inject.annotations.shape import ListOf, ObjectOf, type_problems
 from webhook.inject.patch import Patch
 from webhook.inject.pod_fields import uses_node_dns
 
 # The API server refuses a pod with more (kubernetes/kubernetes, pkg/apis/core/validation, `validatePodDNSConfig`).
 _MAX_SEARCHES, _MAX_SEARCH_CHARACTERS = 32, 2048
+_SHAPE = ObjectOf({"dnsConfig": ObjectOf({"searches": ListOf(str)})})
 
 
 def searches_of(pod_spec: Mapping[str, Any]) -> list[Any]:
@@ -28,6 +30,9 @@ def searches_of(pod_spec: Mapping[str, Any]) -> list[Any]:
 
 def write(patch: Patch, pod_spec: Mapping[str, Any], context: InjectionContext, collector: ProblemCollector) -> None:
     """Add the pod's own domain to its search domains, or warn that this cannot work."""
+    if problems := type_problems(pod_spec, "spec", _SHAPE):  # Only a file can have another type there.
+        collector.problems += problems
+        return
     domain = f"{string(pod_spec, 'subdomain')}.{context.namespace}.svc.{context.settings.cluster_domain}"
     if domain in searches_of(pod_spec):
         return

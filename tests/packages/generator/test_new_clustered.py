@@ -8,7 +8,7 @@ import pytest
 
 from testbed.processes.command_line import inject, parse_yaml_stream, run
 from testbed.samples.harts import SERVICE
-from tests.packages.generator.test_new_existing import Printed, api
+from tests.packages.generator.test_new_existing import Printed, api, secret
 
 __all__ = ["api"]
 
@@ -124,3 +124,43 @@ def test_var_is_kept_only_where_that_erases_nothing(package, template, new, api)
 def test_package_that_uses_its_data_folder_does_not_keep_var(new):
     printed = new("acme/ledger", "--storage=1Gi")
     assert (keeps_var(printed), "--keep-var" in printed.notes) == (False, False)
+
+
+@pytest.mark.parametrize(
+    ("option", "reason"),
+    [
+        ("--replicas=1", "lose its majority"),
+        ("--secret=mine", "would change"),
+        ('--config=default_pass="x"', "would change"),
+    ],
+)
+def test_command_that_would_break_a_running_cluster_is_refused(option, reason, new, api):
+    line = ("core/rabbitmq", "--clustered", '--config=erlang.cookie="c"')
+    new(*line).apply(api)
+    api["secrets/mine"] = secret({"user.toml": 'erlang.cookie = "other"'})
+    refused = new(*line, option)
+    assert (refused.exit_code, reason in refused.notes) == (2, True)
+
+
+def test_own_secret_without_the_cookie_is_noted(new, api):
+    api["secrets/mine"] = secret({"user.toml": 'default_pass = "x"'})
+    assert "needs the setting erlang.cookie" in new("core/rabbitmq", "--clustered", "--secret=mine").notes
+
+
+def test_claims_without_their_stateful_set_keep_var_and_get_no_guessed_size(new, api):
+    api["persistentvolumeclaims"] = [{"metadata": {"name": "data-rabbitmq-0"}}]
+    assert keeps_var(new("core/rabbitmq", "--storage=1Gi"))
+    assert new("core/rabbitmq", "--clustered", "--storage=1Gi").exit_code == 2
+    assert new("core/rabbitmq", "--clustered", "--storage=1Gi", "--replicas=5").exit_code == 0
+
+
+@pytest.mark.parametrize(
+    ("folder", "source", "exit_code"),
+    [("", {"persistentVolumeClaim": {"claimName": "a"}}, 0), ("/var", {"emptyDir": {}}, 2)],
+)
+def test_keep_var_hides_no_volume_of_the_user(folder, source, exit_code, new, api):
+    running = new("core/dex", "--storage=1Gi", "--offline").apply(api)
+    running.spec["volumes"] = [{"name": "own", **source}]
+    running.container["volumeMounts"] = [{"name": "own", "mountPath": f"/hab/svc/dex{folder}"}]
+    printed = new("core/dex", "--storage=1Gi", "--keep-var")
+    assert (printed.exit_code, "subPath" in printed.text) == (exit_code, False)

@@ -116,7 +116,7 @@ Exit status:
     "--keep-var",
     "keeps_var",
     is_flag=True,
-    help="Also keep the service's folder var on that volume.  [default: if the workload is known to be new, and its "
+    help="Also keep the service's folder var on that volume.  [default: if the workload does not run yet, and its "
     "package never names its data folder]",
 )
 @click.option(

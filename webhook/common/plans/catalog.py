@@ -57,6 +57,7 @@ class Password:
     """The variable that has it in the container, for the service's own client."""
     unless: Mapping[str, Any] = field(default_factory=dict)
     """The values of settings with which the service runs without this password."""
+    is_for_clients: bool = True
     length: int = 48
     """The number of hexadecimal digits."""
 

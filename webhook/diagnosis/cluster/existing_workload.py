@@ -69,6 +69,7 @@ def _read(client: Client, scope: str, name: str, *, has_claims: bool, secret_nam
         existing.workload = existing.workload or _read_workload(client, namespace, other_kind, name)
         existing.is_unreadable = False
         if has_claims and not existing.workload and (claims := _claims(client, namespace, name)):
+            existing.has_orphaned_claims = True
             existing.workload = _read_orphan(client, namespace, name, len(claims))
             existing.doubt = "" if existing.workload else f"the claim {claims[0]} exists without its StatefulSet"
         # The user may have meant the namespace that kubectl gets.

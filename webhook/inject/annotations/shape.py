@@ -87,7 +87,6 @@ _TEMPLATE = ObjectOf(
                 "volumes": ListOf(ObjectOf({"name": str}, frozenset({"name"}))),
                 "securityContext": _SECURITY_CONTEXT,
                 "hostNetwork": bool,
-                "dnsConfig": ObjectOf({"searches": ListOf(str)}),
                 "terminationGracePeriodSeconds": int,
                 "restartPolicy": str,
             }

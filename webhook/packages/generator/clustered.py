@@ -14,18 +14,19 @@ from webhook.common.objects.raw import string
 from webhook.common.plans.catalog import CLUSTER_PLANS
 from webhook.common.runtime.errors import CommandError
 from webhook.common.text import escape_controls
-from webhook.packages.generator.existing import MEMBERS_VARIABLE, SIZE_VARIABLE, StoredWorkload
+from webhook.packages.generator.existing import MEMBERS_VARIABLE, SIZE_VARIABLE, USER_TOML, Existing, StoredWorkload
 from webhook.packages.generator.flags import MAJORITY_REPLICAS
 from webhook.packages.generator.model import WorkloadOptions
-from webhook.packages.generator.setting_paths import split_path
+from webhook.packages.generator.setting_paths import parse_settings, split_path
 from webhook.packages.images.habitat.description import Description
 
 DEFAULT_STORAGE = "10Gi"
 _PAGE = f"{DOCS_URL}/clustered-services.md"
 
 
-def check_shape(flags: WorkloadOptions, running: StoredWorkload) -> None:
+def check_shape(flags: WorkloadOptions, existing: Existing) -> None:
     """Raise CommandError if the command would make a cluster of a running workload, or take one apart."""
+    running = existing.workload
     if running.is_clustered and not flags.cluster:
         raise CommandError(
             f"{flags.name} runs as a cluster, and the manifest would remove the names by which its members know each "
@@ -36,6 +37,32 @@ def check_shape(flags: WorkloadOptions, running: StoredWorkload) -> None:
             f"{flags.name} runs without --clustered, and its pods cannot become a cluster with the data that they "
             f"have. Create the cluster with another --name, and copy the data ({_PAGE}#what-stays-your-work)"
         )
+    if flags.cluster and existing.has_orphaned_claims and (flags.has_default_replicas or not flags.storage):
+        raise CommandError(
+            f"claims of {flags.name} exist without their StatefulSet. If they are from a cluster, give --replicas and "
+            "--storage the values that it had. Otherwise, choose another --name"
+        )
+    size = _size_of(running)
+    if flags.cluster and not flags.has_default_replicas and 0 < flags.replicas <= size // 2:
+        raise CommandError(
+            f"{flags.name} has {size} members, and would lose its majority with --replicas {flags.replicas}. Remove "
+            f"one member at a time ({_PAGE}#what-stays-your-work)"
+        )
+
+
+def check_secrets(workload: WorkloadOptions, existing: Existing) -> None:
+    """Raise CommandError if new members would get another password or cookie than the running ones have."""
+    running = existing.workload
+    if not (workload.cluster and running and running.replicas) or workload.has_unknown_settings:
+        return
+    before = parse_settings(running.option("config")) | parse_settings(existing.config.values.get(USER_TOML, ""))
+    for name in workload.password_settings:
+        path = split_path(name)
+        if path in before and workload.own_settings.get(path) != before[path]:
+            raise CommandError(
+                f"the manifest would change {name}, which the running members of {workload.name} keep using. Give it "
+                f"the same value, or scale to 0 first ({_PAGE}#what-stays-your-work)"
+            )
 
 
 def with_members(workload: WorkloadOptions, running: StoredWorkload) -> WorkloadOptions:
@@ -46,7 +73,7 @@ def with_members(workload: WorkloadOptions, running: StoredWorkload) -> Workload
     current_size = _size_of(running) or MAJORITY_REPLICAS
     replicas = workload.replicas
     if running and workload.has_default_replicas:
-        replicas = running.replicas or current_size
+        replicas = max(running.replicas, current_size)
     size = replicas or current_size
     members = cluster.separator.join(cluster.member.format(f"{workload.name}-{ordinal}") for ordinal in range(size))
     return replace(
@@ -89,7 +116,10 @@ def cluster_notes(description: Description, workload: WorkloadOptions) -> Iterat
         yield "a cluster of two has no majority while one pod is replaced: use --replicas 3"
     for setting in workload.setup.settings:
         if setting.is_essential and workload.own_settings.get(split_path(setting.path)) != setting.value:
-            yield f"your value of {setting.path} replaces the one with which the members find each other ({_PAGE})"
+            yield f"your value of {setting.path} replaces the one with which {setting.reason}: remove it ({_PAGE})"
+    for name in () if workload.has_unknown_settings or workload.plan else workload.password_settings:
+        if split_path(name) not in workload.own_settings:
+            yield f"the cluster needs the setting {name}: add it to {USER_TOML} in {workload.secret_name}"
 
 
 def _suggestions(description: Description, workload: WorkloadOptions) -> Iterator[str]:

@@ -27,7 +27,7 @@ from webhook.common.objects.raw import mapping, sequence, string
 from webhook.common.plans.catalog import RUN_HOOKS_WITHOUT_EXEC, Setup
 from webhook.common.runtime.errors import CommandError
 from webhook.inject.annotations.config_from_env import setting_keys
-from webhook.packages.generator.clustered import check_shape, shape_annotations, with_members
+from webhook.packages.generator.clustered import check_secrets, check_shape, shape_annotations, with_members
 from webhook.packages.generator.existing import Existing, StoredWorkload
 from webhook.packages.generator.manifest import is_printed_probe
 from webhook.packages.generator.model import FROM_VARIABLE, WorkloadOptions, bind_names, named_ports
@@ -64,7 +64,7 @@ def complete(
 ) -> tuple[Description, WorkloadOptions]:
     """Return the package as the pods will see it, and the workload to print. Raises CommandError if it is harmful."""
     running = existing.workload
-    check_shape(flags, running)
+    check_shape(flags, existing)
     _check_replaceable(flags, running)
     workload = replace(flags, replicas=_replicas(flags, running), binds=_binds(description, flags, running))
     workload = _with_hooks(with_members(workload, running), running)
@@ -74,6 +74,7 @@ def complete(
     workload = replace(workload, env_settings=_env_settings(description, workload, running))
     workload = with_passwords(description, with_settings(workload, existing), existing)
     check_data_format(workload, existing)
+    check_secrets(workload, existing)
     has_own_probe = _has_own_probe(running)
     return description, replace(
         workload,

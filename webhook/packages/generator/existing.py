@@ -147,6 +147,8 @@ class Existing:
     """Why a configured cluster was not read: it was not reached, or it has denied access to the workload."""
     namespace: str = ""
     """The namespace that was read."""
+    has_orphaned_claims: bool = False
+    """Whether claims exist whose StatefulSet was deleted."""
     secret: StoredData = field(default_factory=StoredData)
     """The Secret for the passwords."""
     config: StoredData = field(default_factory=StoredData)

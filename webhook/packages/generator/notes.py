@@ -98,12 +98,10 @@ def _secret_notes(workload: WorkloadOptions, existing: Existing) -> Iterator[str
     if USER_TOML in workload.secret_values and workload.config_secret != name:
         yield f"the manifest has the Secret {name}, so keep it out of Git. The service does not read its {USER_TOML}"
     elif workload.secret_values:
-        key = next(iter(workload.passwords)).key
+        keys = list_names([password.key for password in workload.passwords if password.is_for_clients])
         probe = ", and so may your readiness command" if workload.ready_command != workload.setup.ready_command else ""
-        yield (
-            f"the manifest has the Secret {name}, so keep it out of Git, or name your own with --secret. Clients need "
-            f"its key {key}{probe}"
-        )
+        use = f". Clients need its key {keys}{probe}" if keys else ""
+        yield f"the manifest has the Secret {name}, so keep it out of Git, or name your own with --secret{use}"
         if stored.error:
             yield f"if that Secret exists already, the manifest replaces its passwords: {stored.error}"
     elif needed := [text for key, text in _required_keys(workload).items() if key not in stored.values]:

@@ -7,7 +7,8 @@ from collections.abc import Iterator
 from webhook.common.objects.raw import sequence
 from webhook.common.objects.volumes import outlives_pod, var_folder
 from webhook.common.plans.catalog import CLUSTER_PLANS, DATA_IN_VAR
-from webhook.packages.generator.existing import Existing
+from webhook.common.runtime.errors import CommandError
+from webhook.packages.generator.existing import Existing, StoredWorkload
 from webhook.packages.generator.model import WorkloadOptions
 from webhook.packages.images.habitat.description import Description, uses_data_folder
 
@@ -18,13 +19,29 @@ def var_mount(description: Description) -> dict[str, str]:
 
 
 def keeps_var(description: Description, workload: WorkloadOptions, existing: Existing) -> bool:
-    """Add the mount only to a new workload: the rollout that brings it to a running one erases what var has."""
-    if workload.keeps_var or not workload.storage:
-        return workload.keeps_var
+    """Add the mount only where no pod runs: the rollout that brings it to a running one erases what var has."""
+    if not workload.storage:
+        return False
     if existing.workload:
-        return var_mount(description) in sequence(existing.workload.container, "volumeMounts")
+        return _keeps_var_of_running(var_mount(description), workload, existing.workload)
+    is_absent = existing.namespace and not existing.is_unreadable
     has_evidence = description.hooks is not None or description.plan_name in DATA_IN_VAR
-    return _may_store_in_var(description, workload) and bool(workload.cluster or (existing.is_new and has_evidence))
+    is_default = bool(workload.cluster or (is_absent and has_evidence))
+    return workload.keeps_var or (is_default and _may_store_in_var(description, workload))
+
+
+def _keeps_var_of_running(mount: dict[str, str], workload: WorkloadOptions, running: StoredWorkload) -> bool:
+    folder = mount["mountPath"]
+    if mount in sequence(running.container, "volumeMounts"):
+        return True
+    if not workload.keeps_var or outlives_pod(running.template, running.container, folder):
+        return False  # The mount would hide what the user's own volume has there.
+    if volume := running.volume_at(folder):
+        raise CommandError(
+            f"{workload.name} mounts the volume {volume['name']} at {folder}, where --keep-var would mount its claim. "
+            "Save what the pods have there, and remove that mount with `kubectl edit`"
+        )
+    return True
 
 
 def _may_store_in_var(description: Description, workload: WorkloadOptions) -> bool:
@@ -50,5 +67,7 @@ def var_notes(description: Description, workload: WorkloadOptions, existing: Exi
         risk = f"{description.package} is not seen to use its data folder, and {folder} is not on the volume"
     else:
         return
-    step = "save what the running pods have there, and add" if running else "add"
-    yield f"{risk}: to keep that folder, {step} --keep-var"
+    if running:
+        yield f"{risk}: to keep that folder, save what the running pods have there, and add --keep-var"
+    else:
+        yield f"{risk}: to keep that folder, or if an earlier manifest has kept it, add --keep-var"
