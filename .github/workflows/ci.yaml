@@ -5,6 +5,7 @@ on:
   push:
     branches: [main]
   pull_request:
+  workflow_call: # release.yaml publishes only after all of these jobs have passed
 
 permissions: {}
 
@@ -37,6 +38,15 @@ jobs:
         env:
           SUITES: ${{ matrix.suite }}
           KUBERNETES: ${{ matrix.kubernetes }}
+      - if: failure()
+        run: if [ -d build ]; then sudo chown -R "$USER" build; fi
+      - name: Keep the logs of a failure
+        if: failure()
+        uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        with:
+          name: logs-${{ matrix.suite }}-${{ strategy.job-index }}
+          path: build/node-logs
+          if-no-files-found: ignore
 
   # The README's commands, as a user who is not root.
   python:
@@ -70,6 +80,9 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
+
+      - name: Install fixed versions of Helm and kind
+        run: .github/install-tools helm kind
 
       - name: Build the image, and run it
         run: |
@@ -110,6 +123,16 @@ jobs:
           habitat-webhook install --image habitat-webhook | kubectl apply -f -
           habitat-webhook check --wait 120
           habitat-webhook uninstall | kubectl delete --ignore-not-found -f -
+
+      - if: failure()
+        run: for cluster in $(kind get clusters); do kind export logs --name "$cluster" "build/kind-logs/$cluster"; done
+      - name: Keep the logs of a failure
+        if: failure()
+        uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        with:
+          name: logs-kind
+          path: build/kind-logs
+          if-no-files-found: ignore
 
   # The same build as in release.yaml. It starts the program on each platform.
   platforms:

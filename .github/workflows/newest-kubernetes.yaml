@@ -35,3 +35,12 @@ jobs:
           sudo modprobe br_netfilter
       - name: Compile Kubernetes, and run the suite as root
         run: sudo --preserve-env=HOME make "$SUITE" KUBERNETES="$KUBERNETES"
+      - if: failure()
+        run: if [ -d build ]; then sudo chown -R "$USER" build; fi
+      - name: Keep the logs of a failure
+        if: failure()
+        uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        with:
+          name: logs-${{ matrix.suite }}
+          path: build/node-logs
+          if-no-files-found: ignore

@@ -17,7 +17,13 @@ defaults:
     shell: bash # stops at the first error, also in a pipe
 
 jobs:
+  ci:
+    uses: ./.github/workflows/ci.yaml
+    permissions:
+      contents: read
+
   release:
+    needs: ci
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     permissions:
@@ -28,6 +34,9 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
+
+      - name: Install a fixed version of Helm
+        run: .github/install-tools helm
 
       - name: Check the version and the links, and name the registry
         run: |

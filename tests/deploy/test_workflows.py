@@ -18,7 +18,7 @@ SUITES = ("test", "test-cluster", "test-testbed", "test-go", "test-node", "test-
 
 def steps(workflow: str) -> list[dict[str, Any]]:
     jobs = yaml.safe_load((ROOT / ".github" / "workflows" / f"{workflow}.yaml").read_text())["jobs"]
-    return [step for job in jobs.values() for step in job["steps"]]
+    return [step for job in jobs.values() for step in job.get("steps", ())]
 
 
 def test_ci_installs_and_runs_what_a_release_publishes() -> None:
@@ -34,6 +34,11 @@ def test_ci_builds_the_image_for_the_same_platforms_by_the_same_actions() -> Non
         return [(step["uses"], step["with"]["platforms"]) for step in matching]
 
     assert builds("ci") == builds("release") != []
+
+
+def test_release_publishes_only_after_ci_has_passed() -> None:
+    jobs = yaml.safe_load((ROOT / ".github" / "workflows" / "release.yaml").read_text())["jobs"]
+    assert jobs[jobs["release"]["needs"]]["uses"] == "./.github/workflows/ci.yaml"
 
 
 def run_ci(folder: Path, failing: str = "", **variables: str) -> tuple[subprocess.CompletedProcess[str], list[str]]:
