@@ -136,7 +136,7 @@ install-yaml: venv ## regenerate install.yaml, the manifests of `install`, the p
 compatibility: venv ## check that everything the recorded releases offer still works (part of test and test-cluster)
 	@$(TESTS) tests/compatibility $(PYTEST)
 
-record-release: venv ## record what a release offers (RELEASE=TAG; without it, record the known releases again)
+record-release: venv ## record what a release offers (RELEASE=NAME; without it, record the known releases again)
 	@$(BIN)/python -m testbed.compatibility $(RELEASE)
 	@$(MAKE) install-yaml
 

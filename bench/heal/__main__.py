@@ -14,6 +14,7 @@ from bench.machine import describe_machine
 from bench.report import Section, document, table
 from bench.rings.scale import Scale
 from testbed.controlplane.rundir import RunDirectory
+from testbed.releases import LAST_RELEASE
 
 PARTS = {
     "f": "how fast rings heal",
@@ -57,7 +58,7 @@ def _run(arguments: argparse.Namespace, directory: Path) -> list[Section]:
             sections.append(neighbors.measure(1 if arguments.quick else 3, part_directory))
         elif part == "i":
             sizes = (100,) if arguments.quick else (5000, 20_000)
-            sections.append(watches.measure(sizes, arguments.compare or watches.LAST_RELEASE, part_directory))
+            sections.append(watches.measure(sizes, arguments.compare or LAST_RELEASE, part_directory))
         else:
             scales = arguments.scale or ((Scale(60, 6),) if arguments.quick else SCALES)
             variant = cost.Variant(arguments.former_members, arguments.consumers, arguments.compare)

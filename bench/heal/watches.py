@@ -23,7 +23,6 @@ from testbed.servers.relay import Relay, relayed
 from testbed.servers.scripted import Request
 from testbed.services.product import tree_of
 
-LAST_RELEASE = "204d4028"
 _CHECKS_PER_HOUR, _CHECK_SECONDS = 12, 1
 _NAMESPACES, _CLIENTS, _TRIES, _TIMEOUT_SECONDS, _IDLE_SECONDS = 50, 8, 3, 20, 20
 _MAX_SHARE, _MAX_SECONDS = 0.1, 2.0

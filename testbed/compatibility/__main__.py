@@ -1,4 +1,4 @@
-"""`python -m testbed.compatibility COMMIT…`: record what released commits offer, for `make record-release`."""
+"""`python -m testbed.compatibility RELEASE…`: record what releases offer, for `make record-release`."""
 
 from __future__ import annotations
 
@@ -16,13 +16,16 @@ from testbed.compatibility.setups import try_setups, write_pods
 from testbed.compatibility.workloads import printed_workloads, write_workloads
 from testbed.controlplane.client import Cluster
 from testbed.controlplane.cluster import ControlPlane
+from testbed.releases import commit_of, with_release_names
 
 
-def record(commit: str, cluster: Cluster) -> Path:
-    """Record the facts, behavior, pods, workloads, and Helm values of a commit, and return their folder."""
-    folder = RELEASES / commit
+def record(release: str, cluster: Cluster) -> Path:
+    """Record the facts, behavior, pods, workloads, and Helm values of a release, and return their folder."""
+    folder = RELEASES / release
     with tempfile.TemporaryDirectory() as directory:
-        archive = subprocess.run(["git", "-C", ROOT, "archive", commit], capture_output=True, check=True).stdout
+        archive = subprocess.run(
+            ["git", "-C", ROOT, "archive", commit_of(release)], capture_output=True, check=True
+        ).stdout
         subprocess.run(["tar", "-x", "-C", directory], input=archive, check=True)
         tree = Path(directory)
         facts, values = collect_facts(tree), chart_values(tree)
@@ -38,21 +41,27 @@ def record(commit: str, cluster: Cluster) -> Path:
     return folder
 
 
-def _commit_time(commit: str) -> int:
-    command = ["git", "-C", ROOT, "log", "-1", "--format=%ct", commit]
+def _commit_time(release: str) -> int:
+    command = ["git", "-C", ROOT, "log", "-1", "--format=%ct", commit_of(release)]
     return int(subprocess.run(command, capture_output=True, check=True).stdout)
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="python -m testbed.compatibility", description=__doc__)
-    parser.add_argument("commits", nargs="*", metavar="COMMIT", help="a commit or a tag; default: all recorded ones")
-    commits = parser.parse_args().commits or sorted(folder.name for folder in RELEASES.iterdir())
+    parser.add_argument(
+        "releases",
+        nargs="*",
+        type=with_release_names,
+        metavar="RELEASE",
+        help="a name in testbed/releases.py, a commit, or a tag; default: all recorded ones",
+    )
+    releases = parser.parse_args().releases or sorted(folder.name for folder in RELEASES.iterdir())
     with ControlPlane() as cluster:
-        for commit in commits:
-            print(f"wrote {record(commit, cluster).relative_to(ROOT)}")
+        for release in releases:
+            print(f"wrote {record(release, cluster).relative_to(ROOT)}")
     # The oldest release keeps what several have in common, so that a new record only adds lines.
-    for commit in sorted(commits, key=_commit_time, reverse=True):
-        prune(RELEASES / commit)
+    for release in sorted(releases, key=_commit_time, reverse=True):
+        prune(RELEASES / release)
 
 
 if __name__ == "__main__":

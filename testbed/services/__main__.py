@@ -23,6 +23,7 @@ from testbed.controlplane.programs import ensure_program
 from testbed.image.product import cached_image
 from testbed.installation.chart import HelmError
 from testbed.node.machine import NodeError
+from testbed.releases import with_release_names
 from testbed.servers.builder import fake_builder
 from testbed.services import (
     age,
@@ -125,7 +126,13 @@ def _parser(available: Sequence[Scenario]) -> argparse.ArgumentParser:
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     add = parser.add_argument
-    add("patterns", nargs="*", metavar="OPERATION", help="such as web, web/restart, or 'redis/*/drain' (default: all)")
+    add(
+        "patterns",
+        nargs="*",
+        type=with_release_names,
+        metavar="OPERATION",
+        help="such as web, web/restart, or 'redis/*/drain' (default: all)",
+    )
     add(
         "--supervisor",
         type=Path,
@@ -135,7 +142,7 @@ def _parser(available: Sequence[Scenario]) -> argparse.ArgumentParser:
         help="contains hab, hab-sup, and hab-launch; repeat it to test several versions",
     )
     add("--kubeconfig", type=Path, help="a cluster whose only node is this machine (default: start three workers)")
-    add("--commit", help="test the product of this commit instead of this tree")
+    add("--commit", help="test the product of this release or commit instead of this tree")
     add("--groups", type=_parse_count, default=2, help="groups of each data, availability, and upgrade scenario (2)")
     add("--tries", type=_parse_count, default=3, help="failures of each data and availability group (3)")
     add("--with-controller", action="store_true", help="put the active controller on the worker before each failure")
@@ -190,8 +197,8 @@ def _installed_product(
     upgrades += [first.BEFORE_STAND_INS for scenario in scenarios if "binds/first/upgrade" in scenario.operations]
     upgrades += [config_sources.BEFORE_REPORTS for scenario in scenarios if scenario.name == config_sources.UPGRADE]
     upgrades += [bind_restarts.BEFORE_SAVED_STATE for s in scenarios if "binds/upgrade" in s.operations]
-    upgrades += [hardening.RELEASES["0.6.0"] for s in scenarios if s.name.startswith("hardened/upgrade")]
-    upgrades += [hardening.RELEASES["0.5.0"] for s in scenarios if s.name == "installation/move"]
+    upgrades += ["0.6.0" for s in scenarios if s.name.startswith("hardened/upgrade")]
+    upgrades += ["0.5.0" for s in scenarios if s.name == "installation/move"]
     for commit in upgrades:
         cached_image(tree_of(commit))
     if upgrades or not arguments.reuse:

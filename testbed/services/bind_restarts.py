@@ -22,7 +22,7 @@ from testbed.services.results import Result
 from testbed.services.scenario import Run, Scenario
 from testbed.services.workload import Pod, Workload, until
 
-BEFORE_SAVED_STATE = "699f5069"
+BEFORE_SAVED_STATE = "0.2.0"
 START_SECONDS = 15
 OUTAGE_SECONDS = 5
 

@@ -18,7 +18,7 @@ from testbed.services.results import Result
 from testbed.services.scenario import Run, Scenario
 from testbed.services.workload import Pod, Workload, until
 
-BEFORE_STAND_INS = "2abf734c"
+BEFORE_STAND_INS = "0.2.0-dev5"
 ROLLOUTS = 10
 REPLACED_POD_SECONDS, DEAD_NODE_SECONDS = 10, 20
 _MAX_ROLLOUTS_TO_BREAK = 8

@@ -22,7 +22,7 @@ from testbed.services.scenario import LABELS, Run, Scenario
 from testbed.services.workload import REPLICAS, Pod, Workload, until
 from webhook.inject.gateway import GATEWAY_AUTH
 
-BEFORE_TOKENS = "2baf9306"
+BEFORE_TOKENS = "0.2.0-dev4"
 """The last release without the managed token."""
 PER_SECOND = 10
 HANDOVER_SECONDS = 15

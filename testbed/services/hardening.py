@@ -32,7 +32,7 @@ from testbed.services.workload import REPLICAS, Pod, host_volumes, until
 
 SERVE_SECONDS = 20
 """The time in which a restarted container must serve."""
-RELEASES = {"0.5.0": "204d4028", "0.6.0": "b77fff5e"}
+_COMPARED = ("0.5.0", "0.6.0")
 DELAY_SECONDS = 1
 """A pod may be Ready this much later than with those releases."""
 
@@ -169,7 +169,7 @@ def _releases(run: Run, program: str) -> None:
     """Start each pod as every release injects it. Without the namespace's label, the webhook changes none."""
     run.product.cluster.kubectl("label", "namespace", run.namespace, "habitat.sh/injection-")
     cases = [(kind, Case(*fields)) for kind in _IMAGES for fields in itertools.product(USERS, *[(False, True)] * 2)]
-    trees = {version: tree_of(commit) for version, commit in RELEASES.items()} | {_THIS_TREE: ROOT}
+    trees = {version: tree_of(version) for version in _COMPARED} | {_THIS_TREE: ROOT}
     by_release = [
         _injected(run, tree, [_manifest(run, f"{version}-{n}", *case, program) for n, case in enumerate(cases)])
         for version, tree in trees.items()
@@ -184,7 +184,7 @@ def _releases(run: Run, program: str) -> None:
         result = Result(f"{run.scenario.name}/serves", own)
         result.require(own, f"{kind}-{case.name} does not serve")
         run.record(result)
-        for version in RELEASES:
+        for version in _COMPARED:
             if own and (earlier := seconds.get(f"{version}-{number}")):
                 group = ("root" if case.user == comparison.ROOT else "hardened") + "-port" * case.names_port
                 delays.setdefault(f"{version}/{group}", []).append(own - earlier)
@@ -197,7 +197,7 @@ def _releases(run: Run, program: str) -> None:
 
 def _upgrade(run: Run, package: str) -> None:
     """Take a database of the last release through an upgrade, a rollout, and the kill of its leader."""
-    product, tree, database = run.product, tree_of(RELEASES["0.6.0"]), database_of(package)
+    product, tree, database = run.product, tree_of("0.6.0"), database_of(package)
     run.member.together(lambda: product.install(tree))
     workload = run.new(package, "--topology=leader", "--storage=1Gi", "--restricted", tree=tree)
     run.cleanup.enter_context(host_volumes(workload, run.scratch, 0o777))

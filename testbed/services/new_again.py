@@ -6,6 +6,7 @@ import functools
 import json
 
 from testbed.installation.manifests import parse
+from testbed.releases import releases_from
 from testbed.services import postgresql, replication
 from testbed.services.clients import redis
 from testbed.services.databases import database_of
@@ -16,8 +17,8 @@ from testbed.services.results import Result
 from testbed.services.scenario import Run, Scenario
 from testbed.services.workload import Pod, Workload, host_volumes, until
 
-WITHOUT_SECRET, WITH_APPENDONLY = "5e1d6617", ("2abf734c", "699f5069", "69c80f48", "7900565e", "204d4028", "b77fff5e")
-COMMITS = (WITHOUT_SECRET, "2baf9306", *WITH_APPENDONLY)
+WITHOUT_SECRET, WITH_APPENDONLY = "0.2.0-dev3", releases_from("0.2.0-dev5")
+RELEASES = releases_from(WITHOUT_SECRET)
 _OWN_VALUE = "300"
 _PER_SECOND = 2
 
@@ -27,7 +28,7 @@ def _annotate(workload: Workload, name: str, value: str) -> None:
     workload.kubectl("patch", workload.reference, "-p", json.dumps({"spec": {"template": template}}))
 
 
-def _add_own_configuration(workload: Workload, package: str, commit: str) -> None:
+def _add_own_configuration(workload: Workload, package: str, release: str) -> None:
     """Do what docs/what-is-injected.md of that release says in "Change the configuration"."""
 
     def edit_secret(key: str, value: str) -> None:
@@ -37,7 +38,7 @@ def _add_own_configuration(workload: Workload, package: str, commit: str) -> Non
         user_toml = f"{replication.USER_TOML}timeout = {_OWN_VALUE}\n"
     else:
         user_toml = f"max_connections = {_OWN_VALUE}\nsuperuser.password = {json.dumps(postgresql.PASSWORD)}\n"
-    if commit == WITHOUT_SECRET:
+    if release == WITHOUT_SECRET:
         workload.kubectl("create", "secret", "generic", "own", f"--from-literal=user.toml={user_toml}")
         _annotate(workload, "config-secret", "own")
     elif package == PUBLIC_REDIS:
@@ -58,15 +59,15 @@ def _gateway_auth(workload: Workload) -> str:
     return str(template["metadata"]["annotations"].get("habitat.sh/gateway-auth", ""))
 
 
-def _run_again(package: str, commit: str, run: Run) -> None:
+def _run_again(package: str, release: str, run: Run) -> None:
     # The package's own hooks cannot fail over, so that group has one pod.
-    replicas = 1 if (package, commit) == (POSTGRESQL, WITHOUT_SECRET) else 3
+    replicas = 1 if (package, release) == (POSTGRESQL, WITHOUT_SECRET) else 3
     line = ["new", package, f"--image={run.product.image(package)}", f"--namespace={run.namespace}", "--accept-license"]
     line += ["--topology=leader", "--storage=1Gi", f"--replicas={replicas}"]
-    printed = run.product.run(*line, tree=tree_of(commit))
+    printed = run.product.run(*line, tree=tree_of(release))
     workload = Workload(run.product, run.namespace, list(parse(printed)))
     workload.apply()
-    _add_own_configuration(workload, package, commit)
+    _add_own_configuration(workload, package, release)
     # Without volumes, the pods from before that change have not started yet.
     workload.kubectl("delete", "pods", "--all", "--wait=false")  # It might wait for a successor of the same name.
     run.cleanup.enter_context(host_volumes(workload, run.scratch, 0o777))
@@ -84,12 +85,12 @@ def _run_again(package: str, commit: str, run: Run) -> None:
         group.judge_recovery(result)
     values = {_own_setting(package, pod.address) for pod in group.pods()}
     result.require(values == {_OWN_VALUE}, f"the user's setting is now {sorted(values)}")
-    if package == PUBLIC_REDIS and commit in WITH_APPENDONLY:
+    if package == PUBLIC_REDIS and release in WITH_APPENDONLY:
         enabled = {replication.info(pod.address, "persistence")["aof_enabled"] for pod in group.pods()}
         result.require(enabled == {"1"}, "a member no longer has an append-only file")
         result.require(_gateway_auth(workload) == "managed", "the gateway is no longer closed")
     run.record(result)
-    if package == PUBLIC_REDIS and commit not in (WITHOUT_SECRET, *WITH_APPENDONLY):
+    if package == PUBLIC_REDIS and release not in (WITHOUT_SECRET, *WITH_APPENDONLY):
         _turn_on_appendonly(run, group, line)
 
 
@@ -118,8 +119,8 @@ def _has_append_only_file(pod: Pod) -> bool:
 
 SCENARIOS = [
     Scenario(
-        f"new-again/{commit}/{name}", [f"new-again/{commit}/{name}"], functools.partial(_run_again, package, commit)
+        f"new-again/{release}/{name}", [f"new-again/{release}/{name}"], functools.partial(_run_again, package, release)
     )
-    for commit in COMMITS
+    for release in RELEASES
     for name, package in (("redis", PUBLIC_REDIS), ("postgresql", POSTGRESQL))
 ]

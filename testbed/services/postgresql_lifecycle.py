@@ -21,7 +21,7 @@ from testbed.services.results import Result
 from testbed.services.scenario import Run, Scenario
 from testbed.services.workload import WAIT_SECONDS, Pod, Workload, host_volumes, until
 
-RELEASE = "2baf9306"
+RELEASE = "0.2.0-dev4"
 DATABASE_MEGABYTES, MISSED_MEGABYTES = 2048, 500
 PER_SECOND = 2
 

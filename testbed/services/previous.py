@@ -8,14 +8,14 @@ from testbed.installation.manifests import parse
 from testbed.services.product import tree_of
 from testbed.services.workload import Workload
 
-COMMIT, VERSION = "699f5069", "0.2.0"
+VERSION = "0.2.0"
 
 
 def injected_by_previous(workload: Workload) -> Workload:
     """Return a workload whose template that release has injected, and that the installed webhook leaves alone."""
     product, namespace = workload.product, workload.namespace
     listed = json.dumps({"apiVersion": "v1", "kind": "List", "items": workload.manifests})
-    (output,) = parse(product.run("inject", "-", f"--namespace={namespace}", tree=tree_of(COMMIT), stdin=listed))
+    (output,) = parse(product.run("inject", "-", f"--namespace={namespace}", tree=tree_of(VERSION), stdin=listed))
     previous = Workload(product, namespace, output["items"])
     assert "habitat.sh/injected" in previous.annotations, f"{VERSION} has not injected {workload.reference}"
     previous.annotations["habitat.sh/inject"] = "false"

@@ -17,6 +17,7 @@ from testbed.controlplane.client import Cluster
 from testbed.image.product import cached_image, content_tag
 from testbed.installation.chart import NAMESPACE, RELEASE, helm, run_helm
 from testbed.node.installation import DEPLOYMENTS, Installation
+from testbed.releases import commit_of
 from testbed.servers.builder import FakeBuilder
 from testbed.services.packages import Packages
 from testbed.services.registry import Registry
@@ -24,13 +25,17 @@ from testbed.services.registry import Registry
 COMMAND_SECONDS = 300
 
 
-def tree_of(commit: str) -> Path:
-    """Return a cached copy of a commit of this repository."""
+def tree_of(release: str) -> Path:
+    """Return a cached copy of a release, or of any commit of this repository."""
 
     def git(*arguments: str) -> bytes:
         return subprocess.run(["git", *arguments], cwd=ROOT, stdout=subprocess.PIPE, check=True).stdout
 
-    name = git("rev-parse", "--short=8", "--verify", "--end-of-options", f"{commit}^{{commit}}").decode().strip()
+    name = (
+        git("rev-parse", "--short=8", "--verify", "--end-of-options", f"{commit_of(release)}^{{commit}}")
+        .decode()
+        .strip()
+    )
 
     def extract(folder: Path) -> None:
         subprocess.run(["tar", "-xC", folder], input=git("archive", name), check=True)

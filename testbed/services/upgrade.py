@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator
 
 from testbed.controlplane.client import WaitError
 from testbed.node.cluster import NodeCluster
+from testbed.releases import releases_from
 from testbed.services import data, nodes
 from testbed.services.clients import FAILURES
 from testbed.services.cuts import agreed_leader, agreement
@@ -24,19 +25,8 @@ from testbed.services.scenario import Batch, Run, Scenario
 from testbed.services.web import requests
 from testbed.services.workload import LEADER, Pod, Workload, until
 
-COMMITS = (
-    "d957f710",
-    "7f94014b",
-    "5e1d6617",
-    "2baf9306",
-    "2abf734c",
-    "699f5069",
-    "69c80f48",
-    "7900565e",
-    "204d4028",
-    "b77fff5e",
-)
-"""The commits from which the upgrade is tested."""
+RELEASES = releases_from("0.2.0-dev1")
+"""The releases from which the upgrade is tested."""
 NODE_OPERATIONS = ("node-failure", "held-election")
 HOLD_CANDIDATE = "z" * 32
 OBSERVE_SECONDS = 20
@@ -120,8 +110,8 @@ def _roll_back_while_held(run: Run, name: str, group: Group, roll_back: Callable
     return result
 
 
-def _scenario(run: Run, commit: str) -> None:
-    product, tree, name = run.product, tree_of(commit), f"upgrade/{commit}"
+def _scenario(run: Run, release: str) -> None:
+    product, tree, name = run.product, tree_of(release), f"upgrade/{release}"
     has_workers = isinstance(product.cluster, NodeCluster)
 
     def selected(operation: str) -> bool:
@@ -141,7 +131,7 @@ def _scenario(run: Run, commit: str) -> None:
         web.container["resources"] = {"requests": {"cpu": "100m"}}
         web.apply()
     # Whichever member leads, the failing worker takes the majority with it. So the leader need not be moved.
-    setup = Setup(REDIS, (FAILING, FAILING, SECOND) if has_workers else (), ready_command=commit != COMMITS[0])
+    setup = Setup(REDIS, (FAILING, FAILING, SECOND) if has_workers else (), ready_command=release != RELEASES[0])
     group = Group.create(run, setup, tree)
     group.fill()
     if web:
@@ -182,11 +172,11 @@ def restored(product: Product) -> Iterator[None]:
 
 SCENARIOS = [
     Scenario(
-        f"upgrade/{commit}",
-        [f"upgrade/{commit}/{name}" for name in ("helm-upgrade", "new-pod", "helm-rollback", *NODE_OPERATIONS)],
-        functools.partial(_scenario, commit=commit),
-        batch=Batch(commit, restored),
+        f"upgrade/{release}",
+        [f"upgrade/{release}/{name}" for name in ("helm-upgrade", "new-pod", "helm-rollback", *NODE_OPERATIONS)],
+        functools.partial(_scenario, release=release),
+        batch=Batch(release, restored),
         grouped=True,
     )
-    for commit in COMMITS
+    for release in RELEASES
 ]

@@ -159,7 +159,7 @@ def test_new_hooks_arrive_by_a_rollout_and_leave_the_old_ones(owner, name):
             "name"
         ]
 
-    owner.apply(PRINTED["2baf9306", name])
+    owner.apply(PRINTED["0.2.0-dev4", name])
     old = owner.cluster.get("configmap", mounted(), "-n", owner.namespace)
     owner.new()
     assert mounted() != old["metadata"]["name"]

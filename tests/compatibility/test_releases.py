@@ -23,6 +23,7 @@ from testbed.compatibility.warnings import warning_outlines
 from testbed.controlplane.client import Cluster
 from testbed.installation.chart import CHART, helm, template
 from testbed.installation.manifests import parse
+from testbed.releases import COMMITS
 from webhook.common.findings.model import Severity
 from webhook.diagnosis.doctor.examine import Examiner
 from webhook.diagnosis.explain.installation_context import DEFAULT_INSTALLATION
@@ -108,3 +109,7 @@ def test_helm_upgrade_with_reuse_values_renders_what_a_new_installation_does(
     )
     upgraded = parse(helm(*upgrade, "--take-ownership", kubeconfig=cluster.kubeconfig))[0]["manifest"]
     assert parse(upgraded) == parse(template(f"--values={old_values}", f"--set={change}", namespace=namespace))
+
+
+def test_every_release_has_a_record() -> None:
+    assert set(COMMITS) <= set(RECORDED), "run make record-release RELEASE=NAME"

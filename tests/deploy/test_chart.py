@@ -209,7 +209,7 @@ def test_pods_have_valid_arguments_and_a_token_only_where_they_call_the_api(obje
     assert [d["automountServiceAccountToken"] for d in objects if d["kind"] == "ServiceAccount"] == [False, False]
 
 
-@pytest.mark.parametrize("releases", [["d3daaa0"], ["d3daaa0", "d957f710"]], ids=lambda releases: releases[-1])
+@pytest.mark.parametrize("releases", [["0.1.0"], ["0.1.0", "0.2.0-dev1"]], ids=lambda releases: releases[-1])
 def test_pinned_image_of_a_release_knows_every_flag(releases: list[str]) -> None:
     """Pass a newer setting as a variable instead. Only `images.build` needs a release that has the image builder.
 
@@ -217,7 +217,7 @@ def test_pinned_image_of_a_release_knows_every_flag(releases: list[str]) -> None
     sets `env` would remove variables, and new pods of keyless rings would then get a key. Later releases know all flags
     of these two.
     """
-    since_second_release = {"--adopt-keys", "--keyless-rings"} if releases == ["d3daaa0"] else set()
+    since_second_release = {"--adopt-keys", "--keyless-rings"} if releases == ["0.1.0"] else set()
     facts = "\n".join(recorded_lines(FACTS_FILE, (RELEASES / release for release in releases)))
     for role in COMMANDS:
         flags = set(re.findall(r'(?:- |")(--[a-z-]+)', (CHART / "templates" / f"{role}.yaml").read_text()))

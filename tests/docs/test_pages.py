@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from testbed import ROOT
-from testbed.compatibility.facts import RELEASES
 from testbed.manual.page import anchors
+from testbed.releases import COMMITS
 
 PAGES = [*sorted((ROOT / "docs").rglob("*.md")), *sorted(ROOT.glob("*.md")), *sorted(ROOT.glob("testbed/**/*.md"))]
 PAGES += sorted(ROOT.glob("webhook/**/*.md"))
@@ -38,6 +38,6 @@ def test_every_page_can_be_reached_from_the_index() -> None:
 
 
 def test_manual_names_no_release_by_its_commit() -> None:
-    commits = [folder.name for folder in RELEASES.iterdir() if re.fullmatch(r"[0-9a-f]+", folder.name)]
+    commits = COMMITS.values()
     manual = [ROOT / "README.md", ROOT / "CHANGELOG.md", *(ROOT / "docs").rglob("*.md")]
     assert [(page.name, commit) for page in manual for commit in commits if commit in page.read_text()] == []

@@ -16,7 +16,6 @@ from testbed.services.consumers import consumer, observe, require_undisturbed, s
 from testbed.services.databases import lost_writes
 from testbed.services.evidence import query_gateway
 from testbed.services.group import Group, Setup
-from testbed.services.hardening import RELEASES
 from testbed.services.installation.readme import readme_deployment
 from testbed.services.packages import HTTP_PORT, PROXIES, REDIS
 from testbed.services.product import tree_of
@@ -155,7 +154,7 @@ def _measure_change(group: Group, name: str, change: Callable[[], None]) -> Resu
 
 
 def _move(run: Run, name: str) -> None:
-    product, previous, left_out = run.product, tree_of(RELEASES["0.5.0"]), _in_new_namespace(run)
+    product, previous, left_out = run.product, tree_of("0.5.0"), _in_new_namespace(run)
     with reinstalled(run):
         product.install(previous)
         revision = product.revision() or 0

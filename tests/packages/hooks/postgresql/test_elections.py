@@ -322,7 +322,7 @@ def test_hung_leader_fails_its_health_check_and_is_replaced(postgresql: list[Mem
 
 
 def test_rollout_from_the_released_hooks_and_back(empty_members: list[Member]) -> None:
-    released = Path(__file__).with_name("released") / "2baf9306"
+    released = Path(__file__).with_name("released") / "0.2.0-dev4"
     a, b, c = empty_members
     for member in empty_members:
         member.plan = released
