@@ -19,6 +19,9 @@ spec:
         # One live peer is enough, two are safer. Prefer addresses: the
         # Supervisor resolves a name only once, and exits if that fails.
         habitat.sh/peer: 192.0.2.10, 192.0.2.11:9638
+        # A Secret with the output of `hab ring key export RING` under ring-key.
+        # For a ring without a key, remove this line.
+        habitat.sh/ring-key: old-ring
         # Accepts Chef's license for this pod.
         habitat.sh/license: accept-no-persist
     spec:

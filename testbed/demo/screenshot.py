@@ -32,10 +32,11 @@ _INJECTED_LINE = By.XPATH, "//button[contains(., '--topology=leader') and not(co
 _FAILING_MEMBER = By.CSS_SELECTOR, ".member.error"
 
 
-def save(driver: Chrome, name: str) -> None:
+def save(driver: Chrome, name: str, element: WebElement | None = None) -> None:
+    """Save the page, or one element of it."""
     driver.execute_script("document.activeElement.blur()")
     path = DOCS / name
-    driver.save_screenshot(str(path))
+    path.write_bytes(element.screenshot_as_png if element else driver.get_screenshot_as_png())
     print(f"{path}: {path.stat().st_size // 1024} KiB")
 
 
@@ -49,7 +50,7 @@ def screenshot_of(driver: Chrome, app: flask.Flask, name: str) -> Iterator[WebDr
 
 
 def take_demo_screenshot(driver: Chrome) -> None:
-    """Save the page of `make run` with an injected pod, after a rollout behind the proxy."""
+    """Save the ring of `make run`, after a rollout behind the proxy."""
 
     def wait_for_element(selector: str) -> WebElement:
         return WebDriverWait(driver, _TIMEOUT_SECONDS).until(lambda _: driver.find_element(By.CSS_SELECTOR, selector))
@@ -63,7 +64,7 @@ def take_demo_screenshot(driver: Chrome) -> None:
             wait_for_element("[data-action=roll-out-web][aria-disabled=false]").click()
             time.sleep(_TRAFFIC_SECONDS)
             wait_for_element("#details .healthy")
-            save(driver, "ring.png")
+            save(driver, "ring.png", wait_for_element("#stage"))
         finally:
             demo.terminate()
             demo.communicate()

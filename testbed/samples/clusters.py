@@ -9,7 +9,7 @@ from typing import Any
 from testbed.samples.ring_pods import NOW, a_ring_pod
 from webhook.common.findings.pod_causes import Cause
 from webhook.diagnosis.status.causes import UnreadyReason
-from webhook.diagnosis.status.examine import build_report
+from webhook.diagnosis.status.examine import build_report, managed_keys
 from webhook.diagnosis.status.report import Scope
 from webhook.diagnosis.status.services import Evidence
 from webhook.diagnosis.web.dashboard.events import ControllerEvent
@@ -22,7 +22,9 @@ from webhook.rings.reporting.health_json import to_text
 NAMES = ("shop", "payments", "search", "billing", "stock", "mail", "login", "reports", "media", "web")
 
 
-def sample_ring(namespace: str = "shop", *, broken: int = 0, leads: bool = True, **groups: int) -> list[RingPod]:
+def sample_ring(
+    namespace: str = "shop", *, broken: int = 0, leads: bool = True, ring_key: str = "none", **groups: int
+) -> list[RingPod]:
     """Return the pods of a ring. Each keyword names a leader group and its size.
 
     The last `broken` pods are not Ready. With `leads`, the first pod of each group has the leader label.
@@ -35,7 +37,7 @@ def sample_ring(namespace: str = "shop", *, broken: int = 0, leads: bool = True,
             addresses[i],
             namespace,
             service=name.rpartition("-")[0],
-            ring_key="none",
+            ring_key=ring_key,
             topology="leader",
             peers=list(
                 {addresses[(i + step) % len(names)]: None for step in (1, 2, 5) if (i + step) % len(names) != i}
@@ -66,7 +68,10 @@ def picture_of(
     `reasons` says why pods are not Ready, by their names. The rings of `former_members` still have their Services.
     """
     reasons_by_uid = {pod.uid: reason for pod in members if (reason := (reasons or {}).get(pod.name))}
-    report = build_report(members, ring_services([*members, *former_members]), {}, Scope(""), Evidence(reasons_by_uid))
+    secrets = dict.fromkeys(managed_keys(members), True)
+    report = build_report(
+        members, ring_services([*members, *former_members]), secrets, Scope(""), Evidence(reasons_by_uid)
+    )
     defaults = {"cluster": "https://10.96.0.1:6443", "program": "habitat-webhook", "containers": {}}
     return build_picture(report, PageContext(**defaults | context), None)
 
@@ -88,7 +93,7 @@ def busy_cluster() -> dict[str, bytes]:
     """Return the picture in the manual: five rings are healthy, and one has a pod that cannot start."""
     members = [
         *sample_ring("shop", redis=3, web=5),
-        *sample_ring("payments", api=3, ledger=5, broken=1),
+        *sample_ring("payments", api=3, ledger=5, broken=1, ring_key="managed"),
         *healthy_rings(6)[6:],
     ]
     reasons = {

@@ -250,7 +250,7 @@ def test_once_begins_with_the_webhook_and_tells_the_story() -> None:
     completed = subprocess.run([*COMMAND, "--once"], cwd=ROOT, capture_output=True, text=True)
     assert completed.returncode == 0, completed.stdout + completed.stderr
     headings = re.findall(r"^── (\S+ \w+)", completed.stdout, re.MULTILINE)
-    tour = ["1. Label", "2. Annotate", "The pods", "A mistake", "3. Set"]
+    tour = ["1. Label", "2. Annotate", "3. The", "4. A", "5. Set"]
     expected = ["Start a", *tour, "Roll out", "Turn off", "What you"]
     assert [heading for heading in headings if heading != "Other changes"] == expected
     assert [lost for *_, lost in _SUMMARY.findall(" ".join(completed.stdout.split()))] == ["0"] * 2

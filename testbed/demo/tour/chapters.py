@@ -67,13 +67,13 @@ class Tour:
             f" leaders. The controller's headless Service {name} selects these pods:",
             output=format_table(rows),
         )
-        self.state.add_chapter(Chapter("The pods find each other", [exhibit]))
+        self.state.add_chapter(Chapter("3. The pods find each other", [exhibit]))
 
     def mistype_annotation(self) -> None:
         exhibit = self._expect_refusal(
             "An annotation with a mistyped value is refused before any pod starts:", "typo.yaml"
         )
-        self.state.add_chapter(Chapter("A mistake is caught", [exhibit]))
+        self.state.add_chapter(Chapter("4. A mistake is caught", [exhibit]))
 
     def show_policy(self) -> None:
         """Show the defaults that a web pod has from the policy, which is in force already, and a refusal."""
@@ -90,7 +90,7 @@ class Tour:
             output=[" ".join(line.split()) for line in explanation.output if "rule platform" in line],
         )
         refusal = self._expect_refusal("A workload that breaks the rule is refused:", "unstable.yaml")
-        self.state.add_chapter(Chapter("3. Set a cluster-wide policy", [rules, defaults, refusal]))
+        self.state.add_chapter(Chapter("5. Set a cluster-wide policy", [rules, defaults, refusal]))
 
     def _run(self, text: str, command: str, expected: str = "") -> Exhibit:
         completed = self.shell.run(shlex.split(command))

@@ -183,6 +183,7 @@ class PodWarning(WarningKind, Enum):
     SECOND_SUPERVISOR = (
         "SecondSupervisor",
         "container {container} seems to run a Supervisor, too, and is not injected: move it to a pod of its own",
+        "A log shipper can stay [without its Supervisor](move-from-vms-or-compose.md#what-does-not-fit).",
     )
     PACKAGES_HIDDEN = "PackagesHidden", "a volume at {path} hides the image's own packages"
     OLD_PEERS_KEPT = (

@@ -59,7 +59,7 @@ MEMBERS = Metric(f"{PREFIX}group_members", "gauge", "Pods of a leader group, inc
 WITH_DATA = Metric(
     f"{PREFIX}group_members_with_data",
     "gauge",
-    f"Ready members that have the data, up to {MAX_COPIES}. Absent for a stateless group, and for one with standbys.",
+    f"Ready members that have the data, up to {MAX_COPIES}. Absent for a stateless group, or passive followers.",
     _GROUP,
 )
 MAJORITY = Metric(

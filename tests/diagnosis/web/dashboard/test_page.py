@@ -96,10 +96,10 @@ def test_groups_that_do_not_fit_beside_each_other_stand_below(files: Chrome) -> 
 def test_dashboard_opens_problems_filters_and_sums_up(page: Page, feed: Feed) -> None:
     feed.publish(busy_cluster())
     page.until(lambda: page.texts("#headline") == ["1 of 6 rings needs attention"])
-    assert page.texts(".ring[open] h3") == ["paymentsdefault"]
+    assert page.texts(".ring[open] h3") == ["defaultpayments"]
     search = page.driver.find_element("id", "filter")
     search.send_keys("ledger-1")
-    assert page.texts(".ring:not([hidden]) h3") == ["paymentsdefault"]
+    assert page.texts(".ring:not([hidden]) h3") == ["defaultpayments"]
     search.send_keys(Keys.BACKSPACE * len("ledger-1"))
     feed.publish(picture_of(healthy_rings(6)))
     page.until(lambda: page.texts("#headline") == ["All 6 rings are healthy"])

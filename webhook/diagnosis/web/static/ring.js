@@ -64,7 +64,7 @@ export class Ring {
   // Whether a text occurs in the name of the ring, of its namespace, or of one of its pods.
   matches(text) {
     const { name, namespace, groups } = this.#ring;
-    return [`${namespace}/${name}`, ...groups.flatMap((group) => [group.name, ...group.members.map((member) => member.id)])]
+    return [`${name}.${namespace}`, `${namespace}/${name}`, ...groups.flatMap((group) => [group.name, ...group.members.map((member) => member.id)])]
       .some((item) => item.includes(text));
   }
 
@@ -72,7 +72,7 @@ export class Ring {
     this.#ring = ring;
     this.root.dataset.worst = ring.worst;
     const worst = element("span", "spoken", LEVELS[ring.worst]);
-    const name = element("h3", "", element("span", "namespace", ring.namespace), ring.name);
+    const name = element("h3", "", ring.name, element("span", "namespace", ring.namespace));
     const codes = ring.findings.filter((item) => item.severity === "error").map((item) => item.code);
     const wrong = element("span", "wrong", [...new Set(codes)].join(", "));
     renew(this.#line, element("span", "badge"), worst, name, wrong, dots(ring.groups), element("span", "sum", ring.summary));
