@@ -25,3 +25,21 @@ webhook/rings/leaders/data/in_sync.py:
   redundant:
     "in_sync.with_ready_members: and m is not leader": >-
       A Ready leader would get the same copy twice, and the second replaces the first. Only the order of the copies changes.
+
+webhook/rings/leaders/changes/failover.py:
+  tests: [tests/rings/leaders]
+  redundant:
+    "failover._has_data: or not record.is_fetching": >-
+      It saves work. For each kind of replication, the recorded leader has every write unless it is fetching.
+
+webhook/rings/leaders/data/losses.py:
+  tests: [tests/rings/leaders]
+  redundant:
+    "losses.without_overwritten: never record.leader and group.followed == {record.leader.member_id}": >-
+      It saves work in a quiet group. The recorded leader is trusted, so its followers keep their copies either way.
+    "losses.after_restart_of_leader: or last is None": It only narrows the type, because there is no member without it.
+    "losses.after_restart_of_leader: or member is None": >-
+      It only narrows the type. Without the pod, `group.running(last)` is None, too, so the next condition holds.
+    "losses._remains_of: if member": >-
+      It only narrows the type. A copy that may return without a holder is an intact claim, and the caller gets here
+      only if no copy is intact.

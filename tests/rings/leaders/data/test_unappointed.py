@@ -11,9 +11,11 @@ import pytest
 
 from testbed.rings.model.client import pod
 from testbed.rings.model.pods import NOW
-from tests.rings.leaders.groups import ALL, HELD, copy, group, leader_of, member, on_claim, state, view
+from tests.rings.leaders.groups import ALL, HELD, copy, group, leader_of, member, on_claim, silent, state, view
+from webhook.rings.leaders.data.losses import after_restart_of_leader
 from webhook.rings.leaders.evidence.member import Member
 from webhook.rings.leaders.machine import decide
+from webhook.rings.leaders.record import Followers
 
 RESTARTED = {"running_since": NOW - 40}
 FOR_2 = view(1, 2, 3, leader=2, term=11)
@@ -110,3 +112,33 @@ def test_leader_that_has_resumed_before_its_successor_heard_of_the_appointment_i
     appointed = state(epoch=1, term=20)
     before = replace(appointed, record=replace(appointed.record, leader=copy(2, NOW - 45)))
     assert warns(member(1, report, **former), member(2, report), member(3, report), before=before, leader=2) is expected
+
+
+def after_restart(former, **fields):
+    """Return whether a loss is noted, and whether the data is unverified. Keywords are fields of the record."""
+    observed = group(former, *(member(n, HELD, **on_claim(n)) for n in (2, 3)))
+    record = after_restart_of_leader(observed, state(claims=True, **fields).record)
+    return bool(record.data_lost_at), bool(record.unverified_at)
+
+
+def test_restarted_leader_that_has_elected_itself_as_a_new_member_is_reported_before_it_is_ready():
+    former = member(1, view(9, leader=9), member_id="id9", ready=False, **RESTARTED, **on_claim(1))
+    assert after_restart(former) == (True, False)
+
+
+@pytest.mark.parametrize(
+    "former",
+    [member(1, HELD, member_id="id9", **on_claim(1)), silent(1, 45, ready=False, **RESTARTED, **on_claim(1))],
+    ids=["its Ready status", "its last known id"],
+)
+def test_what_remains_of_the_previous_container_is_no_evidence_that_a_leader_has_led_again(former):
+    assert after_restart(former) == (False, False)
+
+
+def test_restarted_synchronous_leader_is_not_reported_because_its_volume_has_every_write():
+    former = member(1, HELD, member_id="id9", **RESTARTED, **on_claim(1))
+    assert after_restart(former, synchronous=True) == (False, False)
+
+
+def test_resumed_leader_of_standbys_is_not_reported_because_they_have_no_data_to_lose():
+    assert after_restart(member(1, **RESTARTED, **on_claim(1)), followers=Followers.PASSIVE) == (False, False)
