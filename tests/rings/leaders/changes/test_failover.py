@@ -138,11 +138,11 @@ def test_leader_that_notices_a_partition_before_its_followers_is_replaced() -> N
     assert (leader_of(first), leader_of(decide(group(*members, after=6.3), first.state))) == (1, 2)
 
 
-@pytest.mark.parametrize(("returned_at", "doubted"), [(0, {"id1", "id2", "id3"}), (NOW - 1, set())])
-def test_members_are_introduced_to_their_leader_at_once_if_they_are_back_from_a_cut(returned_at, doubted) -> None:
+@pytest.mark.parametrize(("returned_at", "separated"), [(0, {"id1", "id2", "id3"}), (NOW - 1, set())])
+def test_members_are_introduced_to_their_leader_at_once_if_they_are_back_from_a_cut(returned_at, separated) -> None:
     followers = (replace(member(n, view(2, 3, dead=[1], leader=None)), returned_at=returned_at) for n in (2, 3))
     observed = group(leading(1, view(1, dead=[2, 3], leader=None)), *followers)
-    assert separated_members(observed, decide(observed, state()).state) == doubted
+    assert separated_members(observed, decide(observed, state()).state) == separated
 
 
 def test_quorum_is_that_of_the_group_and_not_of_the_ring() -> None:

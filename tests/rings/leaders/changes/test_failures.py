@@ -8,7 +8,7 @@ import pytest
 
 from testbed.rings.model.pods import NOW
 from tests.rings.leaders.groups import FENCING, WITHOUT_1, ended, group, leading, member, new, silent, state, view
-from webhook.rings.leaders.changes.failover import doubted_members, with_failure
+from webhook.rings.leaders.changes.failover import separated_members, with_failure
 from webhook.rings.leaders.changes.updates import updated
 from webhook.rings.leaders.evidence.member import Member
 from webhook.rings.leaders.record import Followers
@@ -73,7 +73,7 @@ FOLLOWERS = member(2, WITHOUT_1), member(3, WITHOUT_1)
 
 
 def kept_apart(*members: Member, before: GroupState = IN_SYNC, after: float = 0) -> frozenset[str]:
-    return doubted_members(group(*members, after=after), updated(group(*members), before))
+    return separated_members(group(*members, after=after), updated(group(*members), before))
 
 
 def test_single_follower_that_has_lost_its_leader_may_rejoin_at_once() -> None:
@@ -82,7 +82,7 @@ def test_single_follower_that_has_lost_its_leader_may_rejoin_at_once() -> None:
 
 def test_members_may_rejoin_at_once_when_their_isolated_leader_has_ended() -> None:
     isolated = updated(group(CUT_OFF, *FOLLOWERS), IN_SYNC)
-    assert not doubted_members(group(ended(1), *FOLLOWERS), isolated)
+    assert not separated_members(group(ended(1), *FOLLOWERS), isolated)
 
 
 def test_isolated_leader_that_was_not_replaced_does_not_stay_apart_for_good() -> None:
