@@ -78,13 +78,14 @@ def test_helm_lint_passes(case: Render) -> None:
 
 def test_nothing_is_looked_up_generated_or_left_to_chance() -> None:
     text = "".join(path.read_text() for path in (CHART / "templates").rglob("*.*"))
-    # One lookup can only refuse an upgrade, which would delete the policy. It changes no object.
-    [refusal] = re.findall(r"\{\{- \$owner := .*\n\{\{- if .*\n +\{\{- fail .*\n\{\{- end \}\}", text)
-    assert text.count("$owner") == refusal.count("$owner")
-    chance = (
-        r"\b(lookup|rand[A-Z]\w*|gen(CA|SelfSigned|Signed|Private)\w*|uuidv4|now|shuffle|derivePassword|htpasswd)\b"
-    )
-    assert re.findall(r"\{\{[^}]*" + chance, text.replace(refusal, "")) == []
+    chance = r"\b(rand[A-Z]\w*|gen(CA|SelfSigned|Signed|Private)\w*|uuidv4|now|shuffle|derivePassword|htpasswd)\b"
+    assert re.findall(r"\{\{[^}]*" + chance, text) == []
+    # A lookup may refuse an upgrade, but changes no object. So its templates print nothing, except into a refusal.
+    checks = (CHART / "templates" / "_checks.tpl").read_text()
+    assert not re.search(r"\{\{[^}]*\blookup\b", text.replace(checks, ""))
+    silent = r"(?s)\{\{-? ?(/\*|define |if |range |with |end |fail |\$\w+ :?= ).*?\}\}"
+    assert re.sub(silent, "", checks).strip() == '{{ join ", " $missing }}'
+    assert "missingNamespaces" not in text.replace(checks, "")
 
 
 def test_no_secret_and_no_ca_bundle_is_rendered(objects: list[Document]) -> None:

@@ -274,3 +274,8 @@ def test_documented_values_for_production_turn_on_the_alerts_and_a_valid_policy(
     policy = named(objects, "ConfigMap", "habitat-webhook-policy")["data"]["policy.yaml"]
     document, problems = read_policy(policy.encode(), "policy.yaml")
     assert (len(document.rules), problems) == (1, ())
+
+
+def test_extra_object_with_a_field_named_items_is_no_list() -> None:
+    extra = {"apiVersion": "example.com/v1", "kind": "Basket", "metadata": {"name": "one"}, "items": ["a"]}
+    assert extra in render_with(extraObjects=[extra], watchNamespaces=["shop"])

@@ -151,6 +151,20 @@ def test_public_client_of_an_identity_provider_saves_each_renewal(
     assert saved["user"]["auth-provider"]["config"]["refresh-token"] == "r++"
 
 
+def test_refresh_token_is_not_redirected_to_plain_http(connect: Connect, tls: CertificateFiles) -> None:
+    def provider(request: Request) -> None:
+        if request.command == "GET":
+            request.send(200, {"token_endpoint": f"{request.server.url}/token"})
+        else:
+            request.send(307, {}, Location=plain.url)
+
+    with scripted(echo, None) as plain, scripted(provider, tls) as server:
+        settings = {"refresh-token": SECRET, "idp-issuer-url": server.url, "idp-certificate-authority": str(tls.ca)}
+        with pytest.raises(ConfigError, match="status 307"):
+            connect(echo, tls, **{"auth-provider": {"name": "oidc", "config": settings}})
+    assert plain.requests == []
+
+
 def test_kubectl_reads_the_same_values_after_a_renewal(cluster: Cluster, tmp_path: Path, tls: CertificateFiles) -> None:
     """Without their quotes, kubectl takes these values for numbers and booleans, although PyYAML does not."""
 

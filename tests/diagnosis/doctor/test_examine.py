@@ -7,6 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any, cast
+from unittest.mock import Mock
 
 import pytest
 
@@ -23,6 +24,7 @@ from webhook.diagnosis.explain.installed import shipped_entries
 from webhook.inject import EngineSettings, InjectionContext
 from webhook.inject.membership import LEADER_LABEL
 from webhook.inject.namespaces import Namespace
+from webhook.inject.workloads import KubeObject
 from webhook.rings.core.pods import DELETION_COST
 
 OURS = "0123456789ab"
@@ -108,6 +110,7 @@ def test_policy_is_tried_on_live_pods_whatever_their_owner(api_version, action, 
     installation = replace(DEFAULT_INSTALLATION, policy=Policy.from_bytes(text.encode(), "policy"))
     pod = injected_pod("web-0")
     pod["spec"]["terminationGracePeriodSeconds"] = 60
+    pod["metadata"]["labels"]["controller-revision-hash"] = "old"
     owner = {"apiVersion": api_version, "kind": "StatefulSet", "name": "web", "controller": True}
     pod["metadata"]["ownerReferences"] = [owner]
     examiner = Examiner(
@@ -115,3 +118,13 @@ def test_policy_is_tried_on_live_pods_whatever_their_owner(api_version, action, 
     )
     examiner.examine_pod(pod)
     assert [(finding.kind.code, finding.subject) for finding in examiner.findings] == [(code, "StatefulSet/web")]
+
+    # The finding ends when no pod of that revision can be created again.
+    for revision, partition, count in [("old", 0, 1), ("new", 1, 1), ("new", 0, 0)]:
+        workload = owner | {
+            "metadata": {"name": "web", "namespace": "shop"},
+            "spec": {"updateStrategy": {"rollingUpdate": {"partition": partition}}},
+            "status": {"updateRevision": revision},
+        }
+        examiner.examine_workload(Mock(kind="StatefulSet"), KubeObject(workload))
+        assert len(examiner.findings) == count

@@ -552,11 +552,11 @@ class RingCode(FindingKind, Enum):
     )
     NOT_INJECTED_HERE = (
         "NotInjectedHere",
-        Severity.ERROR,
+        Severity.NOTE,  # A test pod cannot show whether the namespace is excluded on purpose.
         "Pods ask to be injected, but a test pod shows that the webhook injects none in their namespace.",
         (
             "A restart does not help. The namespace is probably not in the Helm value watchNamespaces. Or the webhook "
-            "is down, is not installed, or excludes it. Ask the platform team to run `habitat-webhook check`."
+            "is down or missing, or its policy excludes it. Ask the platform team to run `habitat-webhook check`."
         ),
     )
     SERVICE_MISSING = (

@@ -100,6 +100,8 @@ def _follow_redirects(method: str, url: str, certificates: Certificates, options
         if response.status not in (HTTPStatus.TEMPORARY_REDIRECT, HTTPStatus.PERMANENT_REDIRECT):
             method, options = "GET", {}
         previous, url = url, urljoin(url, location)
+        if options and (urlsplit(previous).scheme, urlsplit(url).scheme) == ("https", "http"):
+            break  # Go would send the refresh token unencrypted.
         if urlsplit(url).netloc != urlsplit(previous).netloc:
             options = {name: value for name, value in options.items() if name != "headers"}
     return response

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from itertools import chain
 from typing import Any
 
 from webhook import __version__
@@ -69,6 +71,8 @@ class Examiner:
         self._dry_run = dry_run
         self._injects_like_webhook = injects_like_webhook
         self._pods_by_finding: dict[Finding, list[str]] = {}
+        self._refusals_of_pods: dict[tuple[str, str], dict[str, set[Finding]]] = {}
+        """What the policy would refuse in live pods, by namespace and "Kind/name", and then by revision."""
         installed = installation.policy
         if candidate is None and installed and not all(rule.enforced for rule in installed.document.rules):
             candidate = installed
@@ -84,8 +88,12 @@ class Examiner:
     def findings(self) -> list[Finding]:
         """All findings, errors first. Pods of one workload that have the same problem share a finding."""
         codes = [kind.code for kind in DoctorCode]
+        pods_by_finding = dict(self._pods_by_finding)
+        for by_revision in self._refusals_of_pods.values():
+            for finding in chain.from_iterable(by_revision.values()):
+                pods_by_finding.setdefault(finding, [])
         return sorted(
-            (self._with_pods(finding, pods) for finding, pods in self._pods_by_finding.items()),
+            (self._with_pods(finding, pods) for finding, pods in pods_by_finding.items()),
             key=lambda f: (f.kind.severity.value, codes.index(f.kind.code), f.namespace, f.subject, f.message),
         )
 
@@ -100,7 +108,10 @@ class Examiner:
             self._find_unknown_annotations(pod, f"Pod/{metadata.get('name')}", namespace)
         # A template does not show what other webhooks add to its pods.
         typed = {"apiVersion": "v1", "kind": "Pod", **pod}
-        self._preview_policy(Subject(str(workload), POD, typed, typed, namespace, stored=True))
+        for code, message in self._preview_policy(Subject(str(workload), POD, typed, typed, namespace, stored=True)):
+            by_revision = self._refusals_of_pods.setdefault((namespace, str(workload)), defaultdict(set))
+            revision = string(mapping(metadata, "labels"), "controller-revision-hash")
+            by_revision[revision].add(Finding(code, message, subject=str(workload), namespace=namespace))
         if restart_erases_files(pod):
             self._report_erased_files(pod, workload)
         if diagnosis := self._diagnose_pod(typed, namespace):
@@ -126,7 +137,11 @@ class Examiner:
         if self._new_pods_are_refused(resource, workload, namespace) and not self._has_refused_pods(label, namespace):
             self._add(DoctorCode.REFUSED, "the webhook refuses its new pods", label, namespace)
         if workload.pod and not _is_finished(workload.value):
-            self._preview_policy(Subject.from_object(workload, resource, namespace))
+            for code, message in self._preview_policy(Subject.from_object(workload, resource, namespace)):
+                self._add(code, message, label, namespace)
+        by_revision = self._refusals_of_pods.get((namespace, label))
+        if by_revision and (revision := _revision_of_new_pods(workload.value)):
+            self._refusals_of_pods[namespace, label] = {revision: by_revision.get(revision, set())}
 
     def examine_namespace(self, namespace: Namespace) -> None:
         """Examine the default annotations of a namespace."""
@@ -166,14 +181,14 @@ class Examiner:
         names = tuple(f"{finding.namespace}/{pod}" for pod in pods)
         return replace(finding, message=f"{join_names(pods)}: {finding.message}", pods=names, advice=advice)
 
-    def _preview_policy(self, subject: Subject) -> None:
+    def _preview_policy(self, subject: Subject) -> Iterator[tuple[DoctorCode, str]]:
         for problem in self._preview.new_problems(subject) if self._preview else ():
-            self._add(DoctorCode.POLICY_WOULD_REFUSE, str(problem), subject.label, subject.namespace)
+            yield DoctorCode.POLICY_WOULD_REFUSE, str(problem)
         if self._installation.policy and self._version != __version__:
             namespace = self._namespaces.get(subject.namespace)
             for problem in find_problems(subject, self._entries, self._installation, namespace):
                 if is_unknown_to(self._version, problem):
-                    self._add(DoctorCode.REFUSED_AFTER_UPGRADE, str(problem), subject.label, subject.namespace)
+                    yield DoctorCode.REFUSED_AFTER_UPGRADE, str(problem)
 
     def _is_refused(self, problems: Iterable[Problem]) -> bool:
         """Return whether the running webhook refuses a pod in which this program has found these problems."""
@@ -272,3 +287,9 @@ def has_ready_endpoint(endpoint_slice: Object) -> bool:
     """Return whether an EndpointSlice has a ready endpoint. The API defines a missing condition as ready."""
     endpoints = sequence(endpoint_slice, "endpoints")
     return any(mapping(endpoint, "conditions").get("ready") is not False for endpoint in endpoints)
+
+
+def _revision_of_new_pods(workload: Object) -> str:
+    """Return the revision from which a StatefulSet creates all its pods, or "" if older ones can return."""
+    strategy = mapping(mapping(mapping(workload, "spec"), "updateStrategy"), "rollingUpdate")
+    return "" if strategy.get("partition") else string(mapping(workload, "status"), "updateRevision")

@@ -26,14 +26,17 @@ kube-system, and every release looks new (helm, pkg/engine/funcs.go). So only th
 {{- define "habitat-webhook.missingNamespaces" -}}
 {{- $missing := list }}
 {{- range .Values.watchNamespaces }}
-  {{- if ne (lookup "v1" "Namespace" "" . | dig "status" "phase" "") "Active" }}
-    {{- $missing = append $missing . }}
+  {{- /* Helm has to read the Roles anyway, so only a new entry needs the permission to get its namespace. */}}
+  {{- if not (lookup "rbac.authorization.k8s.io/v1" "Role" . (print (include "habitat-webhook.fullname" $) "-controller")) }}
+    {{- if ne (lookup "v1" "Namespace" "" . | dig "status" "phase" "") "Active" }}
+      {{- $missing = append $missing . }}
+    {{- end }}
   {{- end }}
 {{- end }}
 {{- if $missing }}
   {{- range regexSplit "(?m)^---" (include (print .Template.BasePath "/extra.yaml") .) -1 }}
     {{- $document := fromYaml . | default dict }}
-    {{- range $document.items | default (list $document) }}
+    {{- range toString $document.kind | hasSuffix "List" | ternary $document.items (list $document) }}
       {{- if eq (toString .kind) "Namespace" }}
         {{- $missing = without $missing .metadata.name }}
       {{- end }}
@@ -42,5 +45,16 @@ kube-system, and every release looks new (helm, pkg/engine/funcs.go). So only th
 {{- end }}
 {{- if $missing }}
   {{- if lookup "v1" "Namespace" "" "kube-system" }}{{ join ", " $missing }}{{ end }}
+{{- end }}
+{{- end }}
+
+{{/* Refuse an upgrade that would delete the policy. */}}
+{{- define "habitat-webhook.checkPolicy" -}}
+{{- with .Values.policy.configMap }}
+{{- $annotations := dig "metadata" "annotations" dict (lookup "v1" "ConfigMap" $.Release.Namespace . | default dict) }}
+{{- $isOurs := and (eq . (print (include "habitat-webhook.fullname" $) "-policy")) (eq (get $annotations "meta.helm.sh/release-name") $.Release.Name) }}
+{{- if and $isOurs (ne (get $annotations "helm.sh/resource-policy") "keep") }}
+  {{- fail (printf "policy.configMap is %s, which this release has created: Helm would delete it, and new webhook pods would wait forever. Annotate it with helm.sh/resource-policy=keep, or copy the policy into a ConfigMap with another name." .) }}
+{{- end }}
 {{- end }}
 {{- end }}
