@@ -84,7 +84,7 @@ lint-style: venv
 	@echo "  ruff check" && $(BIN)/ruff check -q .
 	@echo "  ruff format" && $(BIN)/ruff format -q --check .
 	@echo "  zizmor" && $(BIN)/zizmor --offline --quiet .github deploy/workflows/*.yaml >$(VENV)/zizmor.log || { cat $(VENV)/zizmor.log; exit 1; }
-	@echo "  shellcheck" && $(BIN)/shellcheck .ci/run .ci/image webhook/inject/scripts/*.sh
+	@echo "  shellcheck" && $(BIN)/shellcheck .ci/run .ci/image .github/install-tools webhook/inject/scripts/*.sh
 	@$(SHELLCHECK_HOOK) --check-sourced $(HOOKS)/run && $(SHELLCHECK_HOOK) $(HOOKS)/health-check $(HOOKS)/reconfigure
 	@echo "  import-linter" && $(BIN)/lint-imports --no-logo >$(VENV)/lint-imports.log || { cat $(VENV)/lint-imports.log; exit 1; }
 

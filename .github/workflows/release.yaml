@@ -18,7 +18,7 @@ defaults:
 
 jobs:
   ci:
-    uses: ./.github/workflows/ci.yaml
+    uses: $/.github/workflows/ci.yaml
     permissions:
       contents: read
 

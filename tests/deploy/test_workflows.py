@@ -38,7 +38,7 @@ def test_ci_builds_the_image_for_the_same_platforms_by_the_same_actions() -> Non
 
 def test_release_publishes_only_after_ci_has_passed() -> None:
     jobs = yaml.safe_load((ROOT / ".github" / "workflows" / "release.yaml").read_text())["jobs"]
-    assert jobs[jobs["release"]["needs"]]["uses"] == "./.github/workflows/ci.yaml"
+    assert jobs[jobs["release"]["needs"]]["uses"] == "$/.github/workflows/ci.yaml"
 
 
 def run_ci(folder: Path, failing: str = "", **variables: str) -> tuple[subprocess.CompletedProcess[str], list[str]]:
