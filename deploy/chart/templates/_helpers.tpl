@@ -8,7 +8,7 @@ values.yaml by that of the installed release (helm, pkg/action/upgrade.go, reuse
 alone, because there a missing value is one that the user has set to null.
 */}}
 {{- define "habitat-webhook.addNewValues" -}}
-{{- range $release := (.Files.Get "added-values.yaml" | fromYaml) -}}
+{{- range $release := (.Files.Get "added-values.yaml" | fromYamlArray) -}}
 {{- if or (not $release.switches) (include "habitat-webhook.lacksAny" (dict "values" $.Values "paths" $release.switches)) -}}
 {{- include "habitat-webhook.addMissing" (dict "values" $.Values "defaults" $release.values) -}}
 {{- end -}}

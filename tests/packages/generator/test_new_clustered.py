@@ -164,3 +164,11 @@ def test_keep_var_hides_no_volume_of_the_user(folder, source, exit_code, new, ap
     running.container["volumeMounts"] = [{"name": "own", "mountPath": f"/hab/svc/dex{folder}"}]
     printed = new("core/dex", "--storage=1Gi", "--keep-var")
     assert (printed.exit_code, "subPath" in printed.text) == (exit_code, False)
+
+
+@pytest.mark.parametrize("denied", ["persistentvolumeclaims", "controllerrevisions"])
+def test_var_is_not_added_if_pods_may_be_running(denied, new, api):
+    api["persistentvolumeclaims"] = [{"metadata": {"name": "data-rabbitmq-0"}}]
+    api[denied] = 403
+    printed = new("core/rabbitmq", "--storage=1Gi")
+    assert (keeps_var(printed), "--keep-var" in printed.notes) == (False, True)

@@ -135,3 +135,7 @@ def test_redis_scaled_to_one_pod_is_an_outage_if_its_settings_require_a_follower
     outages = find_outages([leader], lambda _: {"web.default": REPLICAS}, lambda _: from_text(stored), NOW + 60)
     advice = [outage.describe(None).message.rpartition(". ")[2] for outage in outages]
     assert advice == ["Add pods, or turn off min-slaves-to-write in its configuration"] * refuses_writes
+
+
+def test_terminating_leader_does_not_date_the_missing_follower_of_its_successor() -> None:
+    assert symptoms(SYNCHRONOUS, [LEADS | TERMINATING | FAILED, LEADS | {"ready_since": NOW}], 5) == []

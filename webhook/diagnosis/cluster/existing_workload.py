@@ -71,6 +71,7 @@ def _read(client: Client, scope: str, name: str, *, has_claims: bool, secret_nam
         if has_claims and not existing.workload and (claims := _claims(client, namespace, name)):
             existing.has_orphaned_claims = True
             existing.workload = _read_orphan(client, namespace, name, len(claims))
+            existing.has_only_claims = not existing.workload
             existing.doubt = "" if existing.workload else f"the claim {claims[0]} exists without its StatefulSet"
         # The user may have meant the namespace that kubectl gets.
         if not (scope or existing.workload or existing.doubt) and _may_exist_elsewhere(client, name):

@@ -149,6 +149,8 @@ class Existing:
     """The namespace that was read."""
     has_orphaned_claims: bool = False
     """Whether claims exist whose StatefulSet was deleted."""
+    has_only_claims: bool = False
+    """Whether it is certain that the pods were deleted with that StatefulSet."""
     secret: StoredData = field(default_factory=StoredData)
     """The Secret for the passwords."""
     config: StoredData = field(default_factory=StoredData)

@@ -24,7 +24,7 @@ def keeps_var(description: Description, workload: WorkloadOptions, existing: Exi
         return False
     if existing.workload:
         return _keeps_var_of_running(var_mount(description), workload, existing.workload)
-    is_absent = existing.namespace and not existing.is_unreadable
+    is_absent = existing.is_new or existing.has_only_claims
     has_evidence = description.hooks is not None or description.plan_name in DATA_IN_VAR
     is_default = bool(workload.cluster or (is_absent and has_evidence))
     return workload.keeps_var or (is_default and _may_store_in_var(description, workload))

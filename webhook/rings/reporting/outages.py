@@ -112,8 +112,11 @@ def _find_outage(members: Sequence[RingPod], record: Record, summary: GroupSumma
         deadlines = [_deadline(symptom, awaited, active, record)] if active else []
         # The other two deadlines keep new pods from hiding a long outage.
         if symptom is Symptom.NO_FOLLOWER and (record.behind or not active):
-            deadlines.append(_deadline_alone(next(pod for pod in members if pod.leader_label), record))
-            active = active or list(filter(_is_wanted, members))
+            leaders = [pod for pod in members if pod.leader_label]
+            if not active:
+                active = leaders = list(filter(_is_wanted, leaders))
+            if leaders:
+                deadlines.append(_deadline_alone(leaders[0], record))
         if record.changing_since and (record.in_sync or record.data_lost_at):
             deadlines.append(record.changing_since + REPLACEMENT_SECONDS)
         if active and now >= min(deadlines):
