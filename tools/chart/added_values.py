@@ -26,10 +26,11 @@ _HEADER = """\
 def text() -> str:
     """Return the content of the file."""
     current = yaml.safe_load((FILE.parent / "values.yaml").read_text())
-    releases: list[dict[str, Any]] = []
-    for file in sorted(RELEASES.glob("*/values.json")):
-        if added := _added(current, json.loads(file.read_text())):
-            releases.append({"since": file.parent.name, "switches": list(_switches(added)), "values": added})
+    releases = [
+        {"since": file.parent.name, "switches": list(_switches(added)), "values": added}
+        for file in sorted(RELEASES.glob("*/values.json"))
+        if (added := _added(current, json.loads(file.read_text())))
+    ]
     # The newest comes first. Otherwise, its missing switches would restore older defaults that a user has removed.
     releases.sort(key=lambda release: len(release["switches"]))
     return _HEADER + yaml.safe_dump(releases, sort_keys=False)

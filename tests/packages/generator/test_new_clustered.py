@@ -172,3 +172,11 @@ def test_var_is_not_added_if_pods_may_be_running(denied, new, api):
     api[denied] = 403
     printed = new("core/rabbitmq", "--storage=1Gi")
     assert (keeps_var(printed), "--keep-var" in printed.notes) == (False, True)
+
+
+def test_rabbitmq_waits_for_dns_in_a_container_that_quotas_and_pod_security_admit(new):
+    printed = new("core/rabbitmq", "--clustered", "--restricted")
+    (waiting,) = printed.spec["initContainers"]
+    assert waiting["command"][-1] == "sleep 30"
+    for field in ("image", "resources", "securityContext"):
+        assert waiting[field] == printed.container[field]

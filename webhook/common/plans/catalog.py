@@ -139,6 +139,8 @@ class ClusterPlan:
     variables: Mapping[str, str] = field(default_factory=dict)
     files: Mapping[str, str] = field(default_factory=dict)
     """The files that settings refer to, by their names in CLUSTER_FILES_FOLDER."""
+    start_delay: int = 0
+    """The seconds for which a new pod waits, so that caches of DNS no longer have its old address."""
     shutdown_timeout: int | None = None
     requests: Mapping[str, str] = field(default_factory=dict)
     setup: Setup = field(default_factory=Setup)

@@ -103,6 +103,8 @@ def _workload_lines(description: Description, workload: WorkloadOptions, ports: 
     yield from _pod_security(description, workload, ports)
     if workload.storage and workload.plan and workload.plan.needs_empty_volume:
         yield from _volume_cleaner(workload)
+    elif workload.cluster and workload.cluster.start_delay:
+        yield from _start_delay(workload, workload.cluster.start_delay)
     yield "      containers:"
     yield f"        - name: {name}"
     if workload.image == f"{default_repository(package)}:{release.tag}":
@@ -153,6 +155,16 @@ def _volume_cleaner(workload: WorkloadOptions) -> Iterator[str]:
     yield '          command: [/bin/sh, -c, "rmdir /data/lost+found || true"]'
     yield "          volumeMounts:"
     yield "            - {name: data, mountPath: /data}"
+    yield from _container_security(workload)
+
+
+def _start_delay(workload: WorkloadOptions, seconds: int) -> Iterator[str]:
+    yield "      initContainers:"
+    yield "        # The service can hang at its start while DNS still gives the other members its old address."
+    yield "        - name: wait-for-dns"
+    yield f"          image: {render_scalar(workload.image)}"
+    yield f'          command: [/bin/sh, -c, "sleep {seconds}"]'
+    yield from _resources(workload)
     yield from _container_security(workload)
 
 

@@ -113,6 +113,7 @@ def _routine_fields(workload: WorkloadOptions) -> set[FieldPath]:
     fields = {
         (*_container(workload), "image"),
         (*_POD, "initContainers", "remove-lost-found"),
+        (*_POD, "initContainers", "wait-for-dns"),
         _option("config"),  # `settings` merges it, and `setting_notes` names the changes.
         ("spec", "volumeClaimTemplates", "data", "spec", "resources"),  # The API server refuses another size.
     }
