@@ -1,5 +1,5 @@
 # A ring whose key the controller creates, in the Secret
-# habitat-ring-consul-key. This is the default, so the annotation ring-key is
+# habitat-ring-search-key. This is the default, so the annotation ring-key is
 # not necessary.
 #
 # Until the Secret exists, pods wait with CreateContainerConfigError. If it is
@@ -7,27 +7,27 @@
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: consul
+  name: search
 spec:
   replicas: 3
   selector:
-    matchLabels: {app: consul}
+    matchLabels: {app: search}
   template:
     metadata:
-      labels: {app: consul}
+      labels: {app: search}
       annotations:
-        habitat.sh/service: consul
-        habitat.sh/ring: consul
+        habitat.sh/service: search
+        habitat.sh/ring: search
         habitat.sh/ring-key: managed
         # Accepts Chef's license for these pods.
         habitat.sh/license: accept-no-persist
     spec:
       containers:
-        - name: consul
-          # Built by `habitat-webhook image core/consul`, which prints its tag.
-          image: registry.example.com/core/consul:1.7.3-20260101000000
+        - name: search
+          # Built by `habitat-webhook image acme/search`, which prints its tag.
+          image: registry.example.com/acme/search:1.0.0-20260101000000
           ports:
-            - {name: consul, containerPort: 8500}
+            - {name: http, containerPort: 8080}
           resources:
             requests: {cpu: 100m, memory: 128Mi}
             limits: {memory: 256Mi}

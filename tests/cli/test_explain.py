@@ -218,7 +218,7 @@ def test_explain_finds_that_a_pod_slipped_through(api: FakeApiServer) -> None:
     [
         ({"namespaces/shop": 404}, "NamespaceNotEnabled", "shop does not exist yet and is assumed to have no labels"),
         ({"namespaces/shop": 403}, "NotKnown", "the labels of namespace shop are not known"),
-        ({"mutatingwebhookconfigurations": 403}, "Injected", "so an installation with default settings"),
+        ({"mutatingwebhookconfigurations": 403, "pods": 403}, "Injected", "so an installation with default settings"),
     ],
 )
 def test_explain_says_what_it_cannot_read(

@@ -45,6 +45,10 @@ def file_workloads() -> Iterator[dict[str, Any]]:
             yield from (dict(item.value) for item in iter_objects(document) if item.group in ("apps", "batch"))
 
 
+ONLY_IN_COMMANDS = ("the webhook refuses", "MembersNotResolved")
+"""A review refuses instead of warning, and sees no Services."""
+
+
 class Server:
     """The webhook's application, for which every namespace has one label."""
 
@@ -95,7 +99,7 @@ def test_commands_print_the_warnings_of_validate(monkeypatch: pytest.MonkeyPatch
         for manifest, of_inject, of_explain in zip(manifests, injected, explained, strict=True):
             expected = servers[label].validate(manifest).get("warnings", [])
             assert of_inject == of_explain["warnings"], manifest
-            assert [text for text in of_inject if not text.startswith("the webhook refuses")] == expected, manifest
+            assert [text for text in of_inject if not text.startswith(ONLY_IN_COMMANDS)] == expected, manifest
     unseen = {warning for warning in ApplyWarning if not any(server.has_sent(warning) for server in servers.values())}
     assert unseen == NEED_EARLIER_VERSION | NEED_SMALL_INSTALLATION, (
         "each warning needs a workload in tests/admission/workloads.py"

@@ -194,6 +194,7 @@ def test_json_holds_everything_that_the_text_shows() -> None:
         "outside",
         "findings",
         "followers",
+        "permissionsUnchecked",
         "refusalsUnchecked",
         "unlistedKinds",
     }

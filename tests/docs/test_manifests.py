@@ -82,6 +82,7 @@ def run_new(line: str) -> Result:
     with fake_builder() as builder:
         builder.publish("core/redis/8.2.1/20261102120000", "pkg_exposes=(port)", REDIS_DEFAULTS, (6379,))
         builder.publish("core/postgresql15/15.8/20261102120000", "pkg_exposes=(port)", "port = 5432", (5432,))
+        builder.publish("core/etcd/3.4.0/20261102120000", "pkg_exposes=(port)", "port = 2379", (2379,))
         builder.publish("acme/web/1.0.0/20261102120000", WEB_PLAN, "port = 8080\nworkers = 2", (8080,))
         result = run(*words[:end], "--offline", HAB_BLDR_URL=builder.url)
     assert result.exit_code == 0, result.stderr

@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 from testbed.samples import other_webhooks as others
 from tests.support.pod_parts import copied
 from tests.support.pods import cases, fill_in_defaults
-from webhook.inject import Reason, apply, inject, lifecycle, startup
+from webhook.inject import Reason, apply, inject, lifecycle, startup, uninject
 
 CHANGES = [
     others.drop_sleep_action,
@@ -26,6 +26,15 @@ def named(pod, name):
     return next(
         (c for c in (*pod["spec"]["containers"], *(pod["spec"].get("initContainers") or ())) if c["name"] == name), {}
     )
+
+
+def gained(field, before, after):
+    return [entry for entry in after.get(field) or () if entry not in (before.get(field) or ())]
+
+
+def assert_only_gains(field, before, after, entries):
+    assert gained(field, before, after) == entries, field
+    assert gained(field, {field: entries}, after) == (before.get(field) or []), field
 
 
 def sleep_of(container):
@@ -61,9 +70,17 @@ def assert_second_call_works(first, once, changes) -> None:
     assert result["metadata"]["labels"] == once["metadata"]["labels"]
 
     ours, theirs, final = (named(version, first.container) for version in (once, changed, result))
-    for field in ("command", "args", "image", "env", "ports", "volumeMounts", "readinessProbe", "livenessProbe"):
+    # A pod whose own startup probe was dropped must get exactly what it would have got without that probe.
+    expected = once
+    if "startupProbe" in ours and "startupProbe" not in theirs and not first.record.has_created("startupProbe"):
+        original = copied(uninject(once))
+        del named(original, first.container)["startupProbe"]
+        expected = apply(original, inject(original).operations)
+    for field in ("command", "args", "image", "ports", "readinessProbe", "livenessProbe"):
         assert final.get(field) == theirs.get(field), field
-    assert result["spec"].get("volumes") == changed["spec"].get("volumes")
+    for field in ("env", "volumeMounts"):
+        assert_only_gains(field, theirs, final, gained(field, ours, named(expected, first.container)))
+    assert_only_gains("volumes", changed["spec"], result["spec"], gained("volumes", once["spec"], expected["spec"]))
     assert [c["name"] for c in result["spec"]["containers"]] == [c["name"] for c in changed["spec"]["containers"]]
     if first.record.has_created("startupProbe"):
         assert final["startupProbe"]["failureThreshold"] == ours["startupProbe"]["failureThreshold"]
@@ -71,7 +88,7 @@ def assert_second_call_works(first, once, changes) -> None:
             assert startup.checked_ports(final["startupProbe"]) == startup.checked_ports(ours["startupProbe"])
     if copier := named(result, "habitat-files"):
         assert copier["image"] == final["image"]
-        assert copier["securityContext"] == named(once, "habitat-files")["securityContext"]
+        assert copier["securityContext"] == named(expected, "habitat-files")["securityContext"]
 
     # The API server may call the other webhooks once more after the second call.
     if others.drop_sleep_action in changes or others.drop_newer_fields in changes:

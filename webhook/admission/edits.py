@@ -151,7 +151,8 @@ def _check_volume(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
         return
     old, new = edit.old_spec, edit.new_spec
     if edit.keeps_volume:
-        if _keeps_var(edit.old, old) and not _keeps_var(edit.new, new):
+        paths = {mount.get("mountPath") for mount in sequence(edit.old.injected_container, "volumeMounts")}
+        if var_folder(old.service) in paths and _keeps_var(edit.old, old) and not _keeps_var(edit.new, new):
             yield {"setting": "the mount of var", "advice": edit.advice("run new with --keep-var, or undo it")}
         return
     changes = {

@@ -34,6 +34,7 @@ VALUES = {
     "bind": ("a:a.default", "b:service/b"),
     "event-meta": ("a=1", "b=2"),
     "ready-port": ("80", "81"),
+    "pre-stop-sleep": ("5", "6"),
     "discovery": ("managed", "none"),
     "builder-url": ("https://a.example.com", "https://b.example.com"),
 }

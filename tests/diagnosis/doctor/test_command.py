@@ -173,7 +173,8 @@ def test_doctor_compares_injections_only_if_it_knows_the_webhook(api: FakeApiSer
 def test_doctor_counts_only_top_level_workloads(api: FakeApiServer) -> None:
     def owned_by(kind: str, name: str) -> dict[str, Any]:
         manifest = stateful(name)
-        manifest["metadata"]["ownerReferences"] = [{"kind": kind, "name": "web", "uid": "1", "controller": True}]
+        owner = {"apiVersion": "batch/v1" if kind == "CronJob" else "apps/v1", "kind": kind, "name": "web", "uid": "1"}
+        manifest["metadata"]["ownerReferences"] = [owner | {"controller": True}]
         return manifest
 
     api["apis/apps/v1/deployments"] = [stateful("web")]

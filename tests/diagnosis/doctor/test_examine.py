@@ -126,5 +126,5 @@ def test_policy_is_tried_on_live_pods_whatever_their_owner(api_version, action, 
             "spec": {"updateStrategy": {"rollingUpdate": {"partition": partition}}},
             "status": {"updateRevision": revision},
         }
-        examiner.examine_workload(Mock(kind="StatefulSet"), KubeObject(workload))
+        examiner.examine_workload(Mock(kind="StatefulSet"), KubeObject(workload, (), "apps/v1", "StatefulSet"))
         assert len(examiner.findings) == count

@@ -159,7 +159,9 @@ spec:
         fsGroup: 42
         fsGroupChangePolicy: OnRootMismatch
   volumeClaimTemplates:
-    - metadata:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
         name: data
       spec:
         accessModes: [ReadWriteOnce]

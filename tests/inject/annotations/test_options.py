@@ -13,6 +13,7 @@ from webhook.inject import inject
 from webhook.inject.annotations.declaration import Option
 from webhook.inject.annotations.kinds import BOOLEAN
 from webhook.inject.annotations.options import REGISTRY
+from webhook.inject.annotations.problems import MAX_PROBLEMS
 from webhook.inject.workloads import workload_settings
 
 MALFORMED = (" ", "\n", "a\nb", "\0", "-x", "--group=x", "a b", "💥", "x" * 5000, "../..", "$(HOME)", "a\tb")
@@ -42,10 +43,13 @@ def test_invalid_value_is_refused_in_one_short_line(option: Option) -> None:
 
 def test_all_problems_are_reported_at_once_with_links() -> None:
     invalid = {o.name: "-" for o in REGISTRY if o.name not in ("config", "container", "inject")} | {"inject": "perhaps"}
-    message = inject(a_pod(invalid)).message()
-    for name in invalid:
-        assert f"habitat.sh/{name}:" in message
-        assert f"{DOCS_URL}/reference/annotations.md#{name}" in message
+    names = list(invalid)
+    for start in range(0, len(names), MAX_PROBLEMS // 2):  # There are more options than a message has room for.
+        part = {name: invalid[name] for name in names[start : start + MAX_PROBLEMS // 2]}
+        message = inject(a_pod({"service": "web"} | part)).message()
+        for name in part:
+            assert f"habitat.sh/{name}:" in message
+            assert f"{DOCS_URL}/reference/annotations.md#{name}" in message
 
 
 def test_problems_of_a_workload_have_a_stable_order() -> None:

@@ -206,24 +206,23 @@ def _add_warnings(
     options: Options, sources: Mapping[str, str], container: ContainerSettings, collector: ProblemCollector
 ) -> None:
     """Warn about settings that are valid, but probably not what the user intends."""
-    warn = collector.warn
     if container.config_file_field:
-        warn(PodWarning.SUPERVISOR_CONFIG_FILE, field=container.config_file_field)
+        collector.warn(PodWarning.SUPERVISOR_CONFIG_FILE, field=container.config_file_field)
     _warn_about_license(options, container, collector)
     no_key = options.ring_key == "none" and not container.has_own_key
     if no_key and "ring_key" in sources and options.discovery in RING_DISCOVERY:
-        warn(PodWarning.RING_WITHOUT_KEY)
+        collector.warn(PodWarning.RING_WITHOUT_KEY)
     if any(bind.partition(":")[2].lower().startswith(("service.", "svc.")) for bind in options.bind):
         collector.advise(PodWarning.BIND_WITH_DOT)
     _warn_about_updates(options, container, collector)
     if container.command.subcommand == "start" and not container.command.has_wrapper:  # A script may have its own word.
         collector.advise(PodWarning.REMOVED_SUBCOMMAND)
     if options.discovery in ("external", "none") and sources.get("ring") == POD:
-        warn(PodWarning.RING_IGNORED, discovery=options.discovery)
+        collector.warn(PodWarning.RING_IGNORED, discovery=options.discovery)
     if options.event_stream_url is None:
         for field in _EVENT_STREAM_FIELDS:
             if field in sources:
-                warn(PodWarning.EVENT_STREAM_MISSING, key=PREFIX + field.replace("_", "-"))
+                collector.warn(PodWarning.EVENT_STREAM_MISSING, key=PREFIX + field.replace("_", "-"))
                 break
 
 

@@ -23,7 +23,9 @@ spec:
         - name: persistent
           mountPath: /srv/archive
   volumeClaimTemplates:
-  - metadata:
+  - apiVersion: v1
+    kind: PersistentVolumeClaim
+    metadata:
       name: persistent
       labels:
         habitat-name: 9lives

@@ -35,7 +35,9 @@ spec:
         - name: HAB_REDIS
           value: '{"protected-mode": "no"}'
   volumeClaimTemplates:
-  - metadata:
+  - apiVersion: v1
+    kind: PersistentVolumeClaim
+    metadata:
       name: persistent
       labels:
         habitat-name: store

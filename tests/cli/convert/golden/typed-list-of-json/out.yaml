@@ -87,6 +87,8 @@
                 },
                 "volumeClaimTemplates": [
                     {
+                        "apiVersion": "v1",
+                        "kind": "PersistentVolumeClaim",
                         "metadata": {
                             "name": "persistent",
                             "labels": {

@@ -39,7 +39,9 @@ spec:
         - name: HAB_REDIS
           value: port = 7200
   volumeClaimTemplates:
-  - metadata:
+  - apiVersion: v1
+    kind: PersistentVolumeClaim
+    metadata:
       name: persistent
       labels:
         habitat-name: classic
