@@ -131,6 +131,13 @@ WARNED = {
     "no more volume": (GROUP, stateful_set({"data-volume": ""}), "habitat.sh/data-volume changes"),
     "another volume at 0 replicas": (stateful_set(replicas=0), stateful_set({"data-volume": "other"}), "old volume"),
     "another subPath": (mounted(DATA_FOLDER), mounted(DATA_FOLDER, subPath="a"), "the data folder's mount changes"),
+    "no more var": (
+        with_container(
+            stateful_set(), volumeMounts=[{"name": "data", "mountPath": "/hab/svc/web/var", "subPath": "var"}]
+        ),
+        GROUP,
+        "the mount of var changes",
+    ),
     "a mount further up": (mounted(DATA_FOLDER), mounted("/hab/svc"), "the data folder's mount changes"),
     "another folder in the volume": (
         mounted("/hab/svc", STANDALONE),

@@ -28,7 +28,7 @@ from webhook.inject.annotations.context import InjectionContext
 from webhook.inject.namespaces import Namespace
 from webhook.inject.workloads import iter_objects
 
-NEED_EARLIER_VERSION = {*EDIT_CHECKS, ApplyWarning.NOT_INJECTABLE}
+NEED_EARLIER_VERSION = {*EDIT_CHECKS, ApplyWarning.EDIT_RESIZES_CLUSTER, ApplyWarning.NOT_INJECTABLE}
 """These warnings compare a workload with the one in the cluster, so a file cannot cause them."""
 
 NEED_SMALL_INSTALLATION = set(INSTALLATION_CHECKS)

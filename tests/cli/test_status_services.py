@@ -12,6 +12,7 @@ from testbed.processes.command_line import inject_with_engine, template
 from testbed.samples.ring_pods import stored
 from testbed.servers.apiserver import FakeApiServer
 from tests.support.kubelet_events import NO_SHELL, NOT_RUNNING, probe_event
+from tests.support.notes import other_notes
 from webhook.common.names.rings import Ring
 from webhook.rings.core import service
 from webhook.rings.core.pod_parser import ring_pod
@@ -79,14 +80,33 @@ def ring_service(state: GroupSummary | None, health: RingHealth | None = None) -
     return result if health is None else service.with_annotation(result, service.RING_STATE, to_text(health))
 
 
+OTHER_NOTES = other_notes(
+    "HealthCheckWarning",
+    "NoHealthCheck",
+    "DataAtRisk",
+    "ImageFilesHidden",
+    "LeaderMayResume",
+    "LeaderPlanFails",
+    "DataNotOnClaim",
+    "DataInVar",
+    "ClusterPlanFails",
+    "UnknownOwner",
+    "SharedGroup",
+    "NoDisruptionBudget",
+    "GatewayGuarded",
+    "SecretExposed",
+    "PortsNotOpened",
+)
+
+
 def report(
     api: FakeApiServer, state: GroupSummary | None, health: RingHealth | None = None, **responses: Any
 ) -> dict[str, Any]:
-    """Return the JSON of the ring."""
+    """Return the JSON of the ring, with its errors, and its notes about services and gateways."""
     api.update({"services": [ring_service(state, health)], "secrets/habitat-ring-default-key": {"metadata": {}}})
     api.update(responses)
     [ring] = api.json("status")["rings"]
-    return dict(ring)
+    return ring | {"findings": [finding for finding in ring["findings"] if finding["code"] not in OTHER_NOTES]}
 
 
 def findings(api: FakeApiServer, state: GroupSummary | None, **responses: Any) -> dict[str, Any]:

@@ -13,6 +13,7 @@ from testbed import ROOT
 from testbed.manual.page import DOCS
 from testbed.samples.clusters import with_ring_state
 from testbed.samples.ring_pods import NOW, a_ring_pod, labeled_pod, stored
+from tests.support.notes import other_notes
 from webhook.cli.output.status_json import as_json
 from webhook.cli.output.status_text import Style, format_age, render
 from webhook.common.findings.ring_codes import RingCode
@@ -137,7 +138,10 @@ def test_status_color_changes_no_text() -> None:
 
 def test_status_names_what_it_could_not_read() -> None:
     guest = a_ring_pod("g", "10.0.0.1", ring="shared.infra", ring_key="managed", peers=["10.0.0.2"])
-    text = render(build_report([guest], None, {}, Scope("shop")), STYLE)
+    report = build_report([guest], None, {}, Scope("shop"))
+    [ring] = report.rings
+    findings = tuple(finding for finding in ring.findings if finding.kind.code not in other_notes("SeenInPart"))
+    text = render(replace(report, rings=(replace(ring, findings=findings),)), STYLE)
     assert text.splitlines()[1:] == [
         "├─ Service habitat-ring-shared: not checked (it is in namespace infra)",
         "├─ ring key: managed, Secret shop/habitat-ring-shared.infra-key: not checked (no permission to read Secrets)",

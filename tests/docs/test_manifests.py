@@ -135,7 +135,8 @@ def risks(documents: list[dict[str, Any]], api: FakeApiServer) -> set[str]:
 
 @pytest.mark.parametrize("name", SOURCES)
 def test_manifest_gets_no_warning_and_has_no_risk(name: str, api: FakeApiServer) -> None:
-    assert warnings_at_apply(manifest(name)) == []
+    scaling = "replicas changes from 3 to 5: also add or remove these members with the service's own tools"
+    assert warnings_at_apply(manifest(name)) == ([scaling] if "--clustered" in SOURCES[name] else [])
     strict = inject(manifest(name), "-o", "report", "--strict", "--shared-rings=shared.habitat-infra")
     assert strict.exit_code == 0, strict.output
     assert risks(in_shop(name), api) == set()

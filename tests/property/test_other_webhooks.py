@@ -28,13 +28,16 @@ def named(pod, name):
     )
 
 
-def gained(field, before, after):
-    return [entry for entry in after.get(field) or () if entry not in (before.get(field) or ())]
+def without(entries, others):
+    return [entry for entry in entries or () if entry not in (others or ())]
 
 
-def assert_only_gains(field, before, after, entries):
-    assert gained(field, before, after) == entries, field
-    assert gained(field, {field: entries}, after) == (before.get(field) or []), field
+def assert_same_change(field, actual, expected):
+    """Assert that a list gains and loses the same entries in two pairs of versions, and otherwise keeps its order."""
+    (before, after), (old, new) = ([version.get(field) for version in pair] for pair in (actual, expected))
+    gained, lost = without(new, old), without(old, new)
+    assert without(gained, after) == [], field
+    assert without(after, gained) == without(before, lost), field
 
 
 def sleep_of(container):
@@ -79,8 +82,8 @@ def assert_second_call_works(first, once, changes) -> None:
     for field in ("command", "args", "image", "ports", "readinessProbe", "livenessProbe"):
         assert final.get(field) == theirs.get(field), field
     for field in ("env", "volumeMounts"):
-        assert_only_gains(field, theirs, final, gained(field, ours, named(expected, first.container)))
-    assert_only_gains("volumes", changed["spec"], result["spec"], gained("volumes", once["spec"], expected["spec"]))
+        assert_same_change(field, (theirs, final), (ours, named(expected, first.container)))
+    assert_same_change("volumes", (changed["spec"], result["spec"]), (once["spec"], expected["spec"]))
     assert [c["name"] for c in result["spec"]["containers"]] == [c["name"] for c in changed["spec"]["containers"]]
     if first.record.has_created("startupProbe"):
         assert final["startupProbe"]["failureThreshold"] == ours["startupProbe"]["failureThreshold"]

@@ -21,6 +21,7 @@ from tests.cli.test_status_services import CRASH_LOOP, hardened_leader_group, ri
 from tests.cli.test_status_services import pods as redis_pods
 from tests.diagnosis.cluster.test_pod_logs import crashing
 from tests.diagnosis.doctor.test_examine import pod_from_old_version
+from tests.support.notes import other_notes
 from webhook import __version__
 from webhook.common.names.keys import INJECTED
 from webhook.diagnosis.check import dry_run
@@ -221,7 +222,11 @@ def test_doctor_finds_annotations_without_effect(api: FakeApiServer) -> None:
 
 def test_doctor_shows_the_errors_of_status(api: FakeApiServer) -> None:
     api["v1/pods"] = [stored(injected_pod("a", ring_key="none"), "10.0.0.1"), crashing("b", 2)]
-    findings = [(f["code"], f["object"], f["pods"]) for f in api.json("doctor")["findings"]]
+    findings = [
+        (f["code"], f["object"], f["pods"])
+        for f in api.json("doctor")["findings"]
+        if f["code"] not in other_notes("NoRingKey")
+    ]
     assert findings == [
         ("ServiceMissing", "Ring/default", []),
         ("NotServing", None, ["shop/b"]),

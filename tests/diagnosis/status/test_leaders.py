@@ -10,6 +10,7 @@ from testbed.rings.model.pods import RING
 from testbed.samples.clusters import with_ring_state
 from testbed.samples.ring_pods import NOW, with_fields
 from tests.diagnosis.status.test_rules import pod
+from tests.support.notes import other_notes
 from webhook.cli.output.status_json import as_json
 from webhook.cli.output.status_text import Style, render
 from webhook.diagnosis.status.examine import build_report
@@ -119,9 +120,9 @@ def test_loss_of_data_is_a_note_for_a_day(hours, expected):
 @pytest.mark.parametrize("discovery", ["managed", "none"])
 def test_mark_of_kubernetes_shows_a_lost_node_without_a_controller(discovery):
     marked = with_fields(pod("a", node="node-a", ready=False, discovery=discovery), node_lost=True)
-    outage, finding = (
-        report(marked, health=None).findings if discovery == "none" else report(marked, health=None).all_findings
-    )
+    result = report(marked, health=None)
+    findings = result.findings if discovery == "none" else result.all_findings
+    outage, finding = (finding for finding in findings if finding.kind.code not in other_notes("EvictedFromLostNode"))
     assert (outage.kind.code, finding.kind.code, finding.pods) == ("NotServing", "NodeLost", ("shop/a",))
 
 

@@ -9,6 +9,7 @@ import pytest
 from testbed.rings.model.pods import RING, SHARED
 from testbed.samples.clusters import with_ring_state
 from testbed.samples.ring_pods import a_ring_pod, injected_pod, labeled_pod, stored, with_fields
+from tests.support.notes import other_notes
 from webhook.common.findings.model import Severity
 from webhook.common.findings.ring_codes import RingCode
 from webhook.common.text import join_names
@@ -47,9 +48,18 @@ def report(*pods: RingPod, secrets: Any = None, scope: Scope = HERE, **given: An
     return build_report(pods, services, secrets or {}, scope)
 
 
-def assert_findings(result: RingReport, *expected: str) -> RingStatus | None:
-    """Assert how each finding begins, in the form "Code [pods] message". Return the first ring."""
-    actual = [f"{f.kind.code} [{' '.join(f.pods)}] {f.message}" for f in result.all_findings]
+NOTES = ("StoredOnlyInRing", "GatewayGuarded", "RingKeyUnknown", "NoRingKey", "RingChanging", "SeenInPart", "RingEmpty")
+
+
+def assert_findings(result: RingReport, *expected: str, note: str = "") -> RingStatus | None:
+    """Assert how each finding begins, in the form "Code [pods] message". Return the first ring.
+
+    Of the notes, only NOTES and `note` count.
+    """
+    ignored = other_notes(*NOTES, note)
+    actual = [
+        f"{f.kind.code} [{' '.join(f.pods)}] {f.message}" for f in result.all_findings if f.kind.code not in ignored
+    ]
     assert [text[: len(start)] for text, start in zip(actual, expected, strict=False)] + actual[len(expected) :] == [
         *expected
     ]
