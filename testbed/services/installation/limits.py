@@ -197,7 +197,8 @@ def _locked_out(run: Run, name: str) -> None:
         began = time.monotonic()
         web.wait_for_rollout()
         result.note = f"the pods were Ready {time.monotonic() - began:.0f} s after the cure"
-        result.require(product.attempt("check").returncode == 0, "check fails after its cure")
+        shown = product.attempt("check")
+        result.require(shown.returncode == 0, f"check fails after its cure\n{shown.stdout}")
         run.record(result)
 
 
