@@ -75,6 +75,7 @@ def test_team_learns_from_a_test_pod_why_its_workload_is_not_injected(limited, o
         shown = limited.run(*command, "-n", "other").stdout
         assert ("NotInjectedHere" in shown, "watchNamespaces" in shown) == (is_reported, is_reported)
         assert "rollout restart" not in shown
+        assert "what is injected" not in shown
 
 
 @pytest.mark.parametrize(

@@ -54,7 +54,15 @@ class Installation:
         if not (is_disproved and is_expected and explanation.subject.namespace == self.dry_run.namespace):
             return explanation
         kind, message = RingCode.NOT_INJECTED_HERE, f"A test pod in namespace {self.dry_run.namespace} is not injected."
-        return replace(explanation, result=Result.LEFT_ALONE, code=kind.code, message=message, advice=kind.advice)
+        return replace(
+            explanation,
+            result=Result.LEFT_ALONE,
+            code=kind.code,
+            message=message,
+            advice=kind.advice,
+            verdicts=(),
+            injected_parts={},
+        )
 
     @property
     def version_mismatch(self) -> str:
