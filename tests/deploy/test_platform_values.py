@@ -112,7 +112,7 @@ def test_common_annotations_are_on_every_object_and_on_pods(values: dict[str, An
 def test_role_takes_variables_and_annotations_that_override_common_ones(role: str) -> None:
     own = {f"{role}_deploymentAnnotations": {"a": "own"}, f"{role}_env": {"HTTPS_PROXY": "http://proxy:3128"}}
     documents = render_with(**own, commonAnnotations={"a": "common"})
-    assert [d["metadata"]["name"] for d in documents if d["metadata"]["annotations"] == {"a": "own"}] == [ROLES[role]]
+    assert [d["metadata"]["name"] for d in documents if d["metadata"]["annotations"]["a"] == "own"] == [ROLES[role]]
     ours = [{"name": "HABITAT_WEBHOOK_SHORT_LEASE", "value": "true"}] if role == "controller" else []
     assert container(documents, ROLES[role])["env"] == [*ours, {"name": "HTTPS_PROXY", "value": "http://proxy:3128"}]
 

@@ -142,7 +142,8 @@ def test_check_notes_what_missing_permissions_leave_unchecked(installation: Inst
         restricted = installation.cluster.kubeconfig_for(namespace, "default")
         result = installation.check("--try-in", namespace, kubeconfig=restricted)
         assert result.exit_code == 0, result.stdout
-        assert "No test pod reached the webhook: 11 notes" in result.stdout
+        assert "No test pod reached the webhook: 12 notes" in result.stdout
+        assert "roles: not checked, because you lack permission" in result.stdout
         assert f"create pods in {namespace}" in result.stdout
         assert "webhooks: not checked, because you lack permission: " in result.stdout
         assert "refused before it reached the webhook" in result.stdout
@@ -158,7 +159,7 @@ def test_check_notes_what_missing_permissions_leave_unchecked(installation: Inst
             *create, "rolebinding", "pods", "--role=pods", f"--serviceaccount={namespace}:default"
         )
         assert (
-            "habitat-webhook works: 10 notes" in installation.check("--try-in", namespace, kubeconfig=restricted).stdout
+            "habitat-webhook works: 11 notes" in installation.check("--try-in", namespace, kubeconfig=restricted).stdout
         )
 
 
