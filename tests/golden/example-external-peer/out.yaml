@@ -4,6 +4,20 @@
 # Habitat takes a member's address from its packets, so pod and ring must reach
 # each other without address translation (gossip-port 9638, UDP and TCP, both
 # directions).
+#
+# Replace this key with the output of `hab ring key export RING`. With another
+# key, the pod never joins, and its Supervisor does not report it.
+apiVersion: v1
+kind: Secret
+metadata:
+  name: redis-external-ring
+stringData:
+  ring-key: |
+    SYM-SEC-1
+    external-20260101000000
+
+    YW4gZXhhbXBsZSBrZXksIG5vdCBmb3IgcmVhbCB1c2U=
+---
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -25,12 +39,11 @@ spec:
         # One live peer is enough, two are safer. Prefer addresses: the
         # Supervisor resolves a name only once, and exits if that fails.
         habitat.sh/peer: 192.0.2.10, 192.0.2.11:9638
-        # A Secret with the output of `hab ring key export RING` under ring-key.
-        # For a ring without a key, remove this line.
-        habitat.sh/ring-key: old-ring
+        # For a ring without a key, remove this annotation and the Secret.
+        habitat.sh/ring-key: redis-external-ring
         # Accepts Chef's license for this pod.
         habitat.sh/license: accept-no-persist
-        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"ab6afcedfedc548d","added":{"args":["--peer=192.0.2.10","--peer=192.0.2.11:9638","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"labels":["habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,2225209023,2081570767],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3055923710,1563110872],"startupProbe":[2150150638,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"labels":[4031141910,1052860110,2511422538]}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"eba86c956a1d9211","added":{"args":["--peer=192.0.2.10","--peer=192.0.2.11:9638","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"labels":["habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,2225209023,3392950164],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3055923710,1563110872],"startupProbe":[2150150638,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"labels":[4031141910,1052860110,2511422538]}}'
     spec:
       containers:
         - name: redis
@@ -76,7 +89,7 @@ spec:
             - name: HAB_RING_KEY
               valueFrom:
                 secretKeyRef:
-                  name: old-ring
+                  name: redis-external-ring
                   key: ring-key
           readinessProbe:
             httpGet:
