@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum
 
 from webhook.common.runtime.backoff import backoff
-from webhook.rings.gossip.rumors import Health, MemberRumor, Rumor, ServiceRumor
+from webhook.rings.gossip.rumors import AppliedRumor, Health, MemberRumor, Rumor, ServiceRumor
 from webhook.rings.observation.supervisors import LiveSupervisor
 
 SETTLE_SECONDS = 2.5
@@ -112,3 +112,11 @@ def service_copy(
     # With incarnation 0, this only introduces an unknown member. It revives none that is considered dead.
     alive = MemberRumor(subject.member_id, subject.pod.address, 0, Health.ALIVE)
     return Message(MessageKind.COPY, recipient, rumor, subject, grace_period, preceded_by=(alive,))
+
+
+def applied_copies(recipient: LiveSupervisor, rumors: Sequence[AppliedRumor]) -> list[Message]:
+    """Return a message with the files, and then one with the configurations, which can restart the service."""
+    files = tuple(rumor for rumor in rumors if rumor.name.file is not None)
+    configurations = tuple(rumor for rumor in rumors if rumor.name.file is None)
+    parts = filter(None, (files, configurations))
+    return [Message(MessageKind.APPLIED, recipient, part[-1], preceded_by=part[:-1]) for part in parts]

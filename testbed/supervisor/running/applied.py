@@ -25,9 +25,14 @@ class AppliedCensus:
         entry = self.entries.get(self.group)
         return entry.content.decode() if entry and not entry.encrypted else ""
 
-    def write_files(self, *, only_changed: bool) -> None:
-        """Write all files when the service is loaded, and later only those that the last update has changed."""
+    def write_files(self, *, only_changed: bool) -> bool:
+        """Write all files when the service is loaded, and later only those that the last update has changed.
+
+        Return whether a file on the disk has changed.
+        """
+        before = dict(self.files)
         for name, entry in self.entries.items():
             is_due = not only_changed or entry is not self._before.get(name)
             if is_due and entry.group == self.group and entry.file and not entry.encrypted:
                 self.files[entry.file] = entry.content
+        return self.files != before

@@ -14,7 +14,7 @@ from testbed.supervisor.running.peersfile import GOSSIP_PORT
 from testbed.supervisor.running.service import ProcessStatus
 
 HEALTH = ("Alive", "Suspect", "Confirmed", "Departed")
-HOOKS = ("health-check", "reconfigure", "suitability")
+HOOKS = ("file-updated", "health-check", "init", "reconfigure", "suitability")
 STATUS = {Status.RUNNING: "Running", Status.NO_QUORUM: "NoQuorum", Status.FINISHED: "Finished"}
 CENSUS_STATUS = {
     Status.RUNNING: "ElectionInProgress",

@@ -1,7 +1,8 @@
 """Model the service that a Supervisor runs, as real ones were seen to behave (testbed/supervisor.md#services).
 
 The Supervisor acts once a second. It runs the init hook in one step and starts the process in the next. It notices an
-exit or a new leader in the step after that happened, and the process is back two steps later.
+exit or a new leader in the step after that happened, and the process is back two steps later. From the start of the
+init hook until that of the process, it renders what changes, but neither restarts the service nor runs a hook for it.
 
 While an election is open, the Supervisor still renders templates, but does nothing else (`tick` in
 components/sup/src/manager/service.rs). It runs no hook, and neither notices an exit nor starts a process. The service
@@ -39,6 +40,8 @@ class Package:
     """The time from a write on the leader until a follower that has caught up has it, too."""
     hooks: frozenset[str] = frozenset({"reconfigure"})
     """The package's optional hooks. Without `reconfigure`, a new leader or configuration restarts the service."""
+    init_steps: int = 0
+    """The further steps of the Supervisor that pass while the `init` hook runs."""
     fences: bool = False
     """Whether the leader refuses writes while an election is open.
 
@@ -140,6 +143,8 @@ class Service:
         """The leader according to the configuration with which the process runs."""
         self.config = ""
         """The user.toml with which the process runs."""
+        self.on_initializing: Callable[[], None] = lambda: None
+        """This is called when the `init` hook starts, and reads the rendered files."""
         self._pid = FIRST_PID
         self._killed = self._fenced = False
         self._rendered: tuple[str | None, str] | None = None  # A hook runs only in the step in which this changes.
@@ -195,8 +200,10 @@ class Service:
     def _initialize(self, leader: str | None, config: str) -> None:
         if self._steps_until_start == RESTART_STEPS and self.status.last_exit is not None:
             self._on_reloaded()
+        if self._steps_until_start == RESTART_STEPS:
+            self.on_initializing()
         self._steps_until_start -= 1
-        if not self._steps_until_start:
+        if self._steps_until_start + self.package.init_steps <= 0:
             self._start(leader, config)
 
     def _start(self, leader: str | None, config: str) -> None:

@@ -9,6 +9,7 @@ The model includes each behavior that can break a ring:
 - After a panic, the launcher starts it again as the same member, and it adopts its service without running a hook.
 - A service in leader topology starts when an election has finished, and keeps running whatever happens to its ring.
 - A service starts at once, and gets its group's applied configuration whenever that arrives.
+- Its `init` hook does not run again for a change that arrives before the process has started, nor does `file-updated`.
 - Services follow the census, which can miss the last rumor that arrived.
 - A service with strict binds starts when each bound group has a live member with the required exports.
 - `first` of a bind is the leader, or else the lowest member id that was ever seen in the group, alive or not.
@@ -136,6 +137,11 @@ class Supervisor(Gossip):
             storage=storage,
             on_reloaded=self._stand,
         )
+        self.service.on_initializing = self._run_init_hook
+        self.config_at_init = ""
+        """The configuration that the last `init` hook has read."""
+        self.file_updates = 0
+        """How often a `file-updated` hook has run."""
         self.census_election: Election | None = None
         """The election as the service sees it."""
         self.census_leader: str | None = None
@@ -324,11 +330,16 @@ class Supervisor(Gossip):
     def _step_service(self) -> None:
         self._load_config()
         if self.applied and not self.unsatisfied_binds:
-            self.applied_census.write_files(only_changed=True)
+            has_changed = self.applied_census.write_files(only_changed=True)
+            if has_changed and self.service.status.pid and "file-updated" in self.service.package.hooks:
+                self.file_updates += 1
         if self._service_must_wait():
             self.service.wait()
         else:
             self.service.step(self.census_leader, self._read_config() + self.applied_census.config)
+
+    def _run_init_hook(self) -> None:
+        self.config_at_init = self._read_config() + self.applied_census.config
 
     def _update_census(self) -> None:
         self.applied_census.update(self.applied)
@@ -459,6 +470,7 @@ class Supervisor(Gossip):
             self._shown_status,
             self.clock.epoch,
             cfg=self._config,
+            binding_mode="strict" if self._waits_for_binds else "relaxed",
             binds=[f"{name}:{group}" for name, group in self.binds.items()],
             all_pkg_binds=[{"service": name, "exports": list(exports)} for name, exports in self._required.items()],
         )

@@ -95,6 +95,7 @@ class Application:
 
     def _start(self, group, config, process=None, *, identity="", key=None, ready_after=4, sys_ip="", **fields):
         self._number += 1
+        process = (process or {}) | {key: fields.pop(key) for key in ("package", "waits_for_binds") if key in fields}
         peers = tuple(address for address, pod in self.pods.items() if pod.live and pod.gossips)[:3]
         if not fields.get("gossips", True):
             peers = ()
@@ -109,7 +110,7 @@ class Application:
             "key": key,
             "sys_ip": sys_ip,
             "exported": ("port", "password"),
-            **(process or {}),
+            **process,
         }
 
         def launch(address, member_id="", saved=None):

@@ -115,7 +115,7 @@ def test_rumors_arrive_unchanged_before_the_start_even_if_they_need_several_roun
     entries = [replace(CONFIG, encrypted=True, incarnation=2**64 - 1, sender="a"), *large]
     application = ring(OLD, entries, size=1)
     new, seconds = first_process(application, waits_for_ring=True)
-    assert (set(new.applied.values()), len(copies(application)), seconds < 10) == (set(entries), 3, True)
+    assert (set(new.applied.values()), len(copies(application)), seconds < 10) == (set(entries), 4, True)
 
 
 @pytest.mark.parametrize("options", [{"key": b"k" * 32}, {"gossips": False}])
@@ -140,7 +140,7 @@ def test_newest_version_wins_and_a_ring_that_has_it_gets_no_more_messages():
 
 
 def test_member_that_keeps_no_copy_gets_fewer_and_fewer():
-    application = ring()
+    application = ring(entries=[CONFIG])
     application.lab.listening[application.provider()].receive_applied = lambda _: None
     application.run(300)
     assert 2 <= len(copies(application)) <= 10

@@ -56,6 +56,11 @@ class LoadedService:
     """The major version of the Supervisor."""
     needs_follower: bool = False
     """Whether its configuration makes a leader without a follower refuse all writes."""
+    has_strict_binds: bool = True
+    """Whether it starts only when all of its binds are satisfied."""
+    has_init_hook: bool = False
+    has_file_hook: bool = False
+    """Whether its package has the hook `file-updated`."""
 
     @property
     def groups(self) -> tuple[str, ...]:
@@ -99,6 +104,9 @@ def parse_loaded_service(service: Mapping[str, Any]) -> LoadedService | None:
         digest,
         supervisor=int(major[1]) if major else None,
         needs_follower=_needs_follower(configuration),
+        has_strict_binds=service.get("binding_mode") != "relaxed",
+        has_init_hook=mapping(service, "hooks").get("init") is not None,
+        has_file_hook=mapping(service, "hooks").get("file_updated") is not None,
     )
 
 

@@ -1,6 +1,6 @@
 """Copy applied configuration and uploaded files to the members of a ring that lack them.
 
-Only names and version numbers are kept between rounds. The content is read from a member when another one needs it.
+This module keeps only names and version numbers. The content is read from a member when another one needs it.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from webhook.common.runtime.backoff import backoff
 from webhook.rings.gossip.reported import ReportedState, SupervisorIdentity
 from webhook.rings.gossip.reported_applied import MAX_APPLIED, Version
 from webhook.rings.gossip.rumors import AppliedName, AppliedRumor
-from webhook.rings.messages import SETTLE_SECONDS, Message, MessageKind
+from webhook.rings.messages import SETTLE_SECONDS, Message, applied_copies
 from webhook.rings.observation.client import RingKey, ring_key
 from webhook.rings.observation.registry import SupervisorRegistry
 from webhook.rings.observation.supervisors import LiveSupervisor
@@ -131,7 +131,7 @@ class AppliedCopier:
         }
 
     def plan(self, members: Sequence[LiveSupervisor], select: Select, now: float) -> list[Message]:
-        """Return one message for each member that lacks something that is selected. `members` has the oldest first."""
+        """Return the messages for each member that lacks something selected. `members` has the oldest first."""
         if not self._latest:
             return []
         needs: list[tuple[LiveSupervisor, dict[AppliedName, _Latest]]] = []
@@ -144,8 +144,7 @@ class AppliedCopier:
         messages = []
         for member, missing in needs:
             found = [rumor for name, entry in missing.items() if (rumor := rumors.get((entry.holder.pod.uid, name)))]
-            if found:
-                messages.append(Message(MessageKind.APPLIED, member, found[-1], preceded_by=tuple(found[:-1])))
+            messages += applied_copies(member, found)
         return messages
 
     def _begin_attempt(self, member: LiveSupervisor, now: float) -> bool:
@@ -181,8 +180,15 @@ class AppliedCopier:
 
     def record_sent(self, messages: Iterable[Message], now: float) -> None:
         for message in messages:
-            inventory = self._inventories[message.recipient.member_id]
+            if (inventory := self._inventories.get(message.recipient.member_id)) is None:
+                continue  # The copy has outlived its source.
             rumors = (rumor for rumor in message.rumors if isinstance(rumor, AppliedRumor))
             sent = {rumor.name: Version(rumor.incarnation, not rumor.content.strip()) for rumor in rumors}
             inventory.versions = {**inventory.versions, **sent}
-            inventory.reported_after, inventory.retry_at = inventory.retry_at, now
+            inventory.reported_after = max(inventory.reported_after, inventory.retry_at, now + SETTLE_SECONDS)
+            inventory.retry_at = now
+
+    def record_postponed(self, member: LiveSupervisor, now: float) -> None:
+        """Record that an attempt has not failed, so that the member's other copies can be read at once."""
+        if inventory := self._inventories.get(member.member_id):
+            inventory.retry_at = now

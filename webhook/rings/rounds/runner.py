@@ -122,6 +122,7 @@ class RoundRunner:
         """Forget all decisions and deliveries, because the Lease has moved. What was observed stays."""
         self._leaders.forget()
         self._deliverer.forget()
+        self._deliveries.forget()
         self._schedule.request_thorough_round()  # A handover that is due needs the report of the successor.
 
     def stop_repeating_binds(self) -> None:

@@ -24,6 +24,13 @@ _MAX_MESSAGES_PER_ROUND = 64
 
 _Identities = Mapping[RingPod, SupervisorIdentity | ProbeError]
 
+Postpone = Callable[[Message, SupervisorIdentity], bool]
+"""Returns whether a message has to wait, given what its recipient has just reported."""
+
+
+def never(_message: Message, _identity: SupervisorIdentity) -> bool:
+    return False
+
 
 @dataclass(frozen=True, slots=True)
 class MessageSender:
@@ -34,7 +41,9 @@ class MessageSender:
     history: MessageHistory
     allowed: Callable[[], bool]
 
-    def send(self, planned: Sequence[Message], now: float) -> tuple[list[Message], dict[str, ProbeError]]:
+    def send(
+        self, planned: Sequence[Message], now: float, postpone: Postpone = never
+    ) -> tuple[list[Message], dict[str, ProbeError]]:
         """Return the messages that were sent, and the errors by pod uid.
 
         Results, holds, and other messages keep their order. Within each of these stages, recipients do not wait for
@@ -51,7 +60,10 @@ class MessageSender:
         for _, stage in groupby(messages, key=lambda message: (is_result(message), message.kind is MessageKind.HOLD)):
             by_recipient: dict[RingPod, list[Message]] = {}
             for message in stage:
-                if message.recipient.pod.uid not in errors and self._still_applies(message, identities, now):
+                if message.recipient.pod.uid in errors or not self._still_applies(message, identities, now):
+                    continue
+                identity = identities[message.recipient.pod]
+                if isinstance(identity, SupervisorIdentity) and not postpone(message, identity):
                     by_recipient.setdefault(message.recipient.pod, []).append(message)
             results = self.registry.map_pods(
                 lambda pod, batches=by_recipient: self._deliver(batches[pod]), by_recipient
