@@ -72,6 +72,7 @@ from testbed.services.connection import connected, require_tools
 from testbed.services.installation import limits, permissions, readme, repairs
 from testbed.services.packages import (
     BINDING_GREETER,
+    COPYING_GREETER,
     GREETER,
     HTTP_PORT,
     PLANS,
@@ -207,7 +208,8 @@ def _installed_product(
     with contextlib.ExitStack() as cleanup:
         cluster, registry = cleanup.enter_context(connected(arguments.kubeconfig, scratch, keep=keep))
         product = Product(cluster, registry, cleanup.enter_context(fake_builder()), built[0], tree)
-        for ident in (*WEB.values(), *PROXIES.values(), REPORT, GREETER, BINDING_GREETER, RECONFIGURING_GREETER):
+        greeters = (GREETER, BINDING_GREETER, COPYING_GREETER, RECONFIGURING_GREETER)
+        for ident in (*WEB.values(), *PROXIES.values(), REPORT, *greeters):
             product.builder.publish(ident, PLAN, f"port = {HTTP_PORT}\n", (HTTP_PORT,))
         for ident in (REDIS, RECONFIGURING_REDIS):
             product.builder.publish(ident, PLAN, REDIS_DEFAULTS, (REDIS_PORT,))

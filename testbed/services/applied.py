@@ -12,16 +12,21 @@ from typing import NamedTuple
 from testbed.services import consumers, containers
 from testbed.services.clients import FAILURES, ResponseError, Traffic, client, http_get
 from testbed.services.former_members import make_old
-from testbed.services.packages import BINDING_GREETER, GREETER, HTTP_PORT, WEB
+from testbed.services.packages import BINDING_GREETER, COPYING_GREETER, GREETER, HTTP_PORT, WEB
 from testbed.services.product import Product
 from testbed.services.results import Result
 from testbed.services.scenario import Batch, Run, Scenario
 from testbed.services.workload import Pod, Workload, until
 from webhook.inject.saved_state import SAVE_SECONDS
+from webhook.rings.core.pods import DELETION_COST
 
 ROLLOUTS, PER_SECOND, FORMER_MEMBERS = 5, 20, 1000
 DELAY_SECONDS = 4
 """A pod that waits may be Ready this much later than one that does not."""
+
+NEW_PODS = 20
+_GOSSIP_SECONDS = 25
+"""In this time, gossip reaches a pod in a ring with 100 former members, and its service restarts."""
 
 _TEXT = "from the ring"
 
@@ -35,6 +40,8 @@ class Case(NamedTuple):
     replicas: int = 3
     has_file: bool = True
     topology: str = "standalone"
+    package: str = GREETER
+    former_members: int = FORMER_MEMBERS
 
 
 def _start(run: Run, case: Case, name: str = "greeter") -> Workload:
@@ -44,7 +51,7 @@ def _start(run: Run, case: Case, name: str = "greeter") -> Workload:
         workload = run.new(BINDING_GREETER, *options, "--restricted", "--group=blue")
         workload.annotations.update({"habitat.sh/bind": "backend:service/web", "habitat.sh/gateway-auth": "managed"})
     else:
-        workload = run.new(GREETER, *options)
+        workload = run.new(case.package, *options)
     workload.annotations["habitat.sh/config"] = 'greeting = "from the manifest"'
     if case.waits:
         workload.annotations["habitat.sh/wait-for-ring"] = "true"
@@ -62,7 +69,7 @@ def _apply(workload: Workload, case: Case) -> None:
     workload.kubectl("exec", workload.pods()[0].name, "--", "sh", "-c", script)
     until("the applied value", lambda: all(_has_value(pod) and pod.ready for pod in workload.pods()), 90)
     if case.is_old:
-        workload.on_rolled_out = lambda pods: make_old(pods, FORMER_MEMBERS, binds=())
+        workload.on_rolled_out = lambda pods: make_old(pods, case.former_members, binds=())
     time.sleep(5)  # The restart for the value may yet make a pod unready.
     workload.wait_for_rollout()
 
@@ -152,6 +159,40 @@ def _followers(run: Run, case: Case) -> None:
         run.record(result)
 
 
+def _count_pods_that_act(run: Run, case: Case) -> None:
+    """Add and remove one pod at a time. Gossip can reach it during its `init` hook, so the counts are not judged."""
+    workload = _start(run, case)
+    _apply(workload, case)
+    before, result = {pod.name for pod in workload.pods()}, Result(run.scenario.name, judged=False)
+    count, with_value, with_hook = run.options.repeats(NEW_PODS), 0, 0
+    with _requests(workload) as result.traffic:
+        for _ in range(count):
+            workload.scale(case.replicas + 1)
+            [pod] = until("a Ready pod", lambda: [p for p in workload.pods() if p.name not in before and p.ready])
+            time.sleep(_GOSSIP_SECONDS)
+            with_value += _has_value(pod)
+            with_hook += "file-updated has run" in workload.kubectl("logs", pod.name)
+            workload.patch(pod.path, {"metadata": {"annotations": {DELETION_COST: "-1"}}})
+            workload.scale(case.replicas)
+            workload.wait_for_rollout()
+    result.note = f"of {count} pods, {with_value} have the value, and {with_hook} have run file-updated"
+    run.record(result)
+
+
+def _needs_its_ring(run: Run, case: Case) -> None:
+    """Replace the only pod with one that cannot become Ready without the value or the file."""
+    workload = _start(run, case)
+    _apply(workload, case)
+    probe = {"exec": {"command": ["sh", "-c", f"wget -qO- 127.0.0.1:{HTTP_PORT} | grep -q '{_TEXT}'"]}}
+    workload.container["readinessProbe"] = probe | {"periodSeconds": 1, "timeoutSeconds": 5}
+    for name, config in {"probe": 'greeting = "no"', "run": 'greeting = ""', "init": "awaits_file = true"}.items():
+        workload.annotations["habitat.sh/config"] = config
+        [pod] = workload.start().pods()
+        result = Result(f"{run.scenario.name}/{name}", pod.seconds_to_ready)
+        result.require(_has_value(pod) and not pod.restarts, f"{pod.name} lacks the value, or has restarted")
+        run.record(result)
+
+
 @contextlib.contextmanager
 def _without_gossip(product: Product) -> Iterator[None]:
     product.set_values("rings.gossip=none")
@@ -161,6 +202,7 @@ def _without_gossip(product: Product) -> Iterator[None]:
         product.set_values("rings.gossip=managed")
 
 
+_SLOW_INIT = Case(waits=False, is_old=True, package=COPYING_GREETER, former_members=100)
 _CASES = {
     "young": (_rollouts, Case()),
     "old": (_rollouts, Case(is_old=True)),
@@ -173,6 +215,10 @@ _CASES = {
     "time-to-ready/old": (_time_to_ready, Case(replicas=1, is_old=True)),
     "follower/young": (_followers, Case(waits=False, topology="leader")),
     "follower/old": (_followers, Case(waits=False, topology="leader", is_old=True)),
+    "init/new-pods": (_count_pods_that_act, _SLOW_INIT._replace(replicas=2)),
+    "init/needed": (_needs_its_ring, _SLOW_INIT._replace(replicas=1, former_members=FORMER_MEMBERS)),
+    "init/waits": (_rollouts, _SLOW_INIT._replace(waits=True)),
+    "init/follower": (_followers, _SLOW_INIT._replace(topology="leader")),
 }
 _BATCHES = {"no-gossip": Batch("applied/no-gossip", _without_gossip)}
 

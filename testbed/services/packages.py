@@ -52,6 +52,8 @@ GREETER, RECONFIGURING_GREETER = (f"acme/greeter/1.{n}.0/{RELEASE}" for n in ran
 """HAProxy, which responds with its setting `greeting`, or with its file `page`. The second package reloads."""
 BINDING_GREETER = f"acme/greeter/1.2.0/{RELEASE}"
 """It does not start without the bind `backend`."""
+COPYING_GREETER = f"acme/greeter/1.3.0/{RELEASE}"
+"""Its `init` hook copies the configuration, and takes three seconds. It has a `file-updated` hook."""
 REPORT = f"acme/report/1.0.0/{RELEASE}"
 """It binds to PostgreSQL with a password, and runs a query for each request to REPORT_PATH."""
 REPORT_PATH = "/cgi-bin/query"
@@ -113,6 +115,16 @@ listen greeter
   http-request return status 200 content-type text/plain file {{pkg.svc_files_path}}/page
 {{/if}}
 """
+_COPYING_HOOKS = {
+    "hooks/init": """#!/bin/sh
+{{#if cfg.awaits_file}}
+until [ -e {{pkg.svc_files_path}}/page ]; do sleep 1; done
+{{/if}}
+cp {{pkg.svc_config_path}}/haproxy.conf {{pkg.svc_var_path}}
+sleep 3
+""",
+    "hooks/file-updated": "#!/bin/sh\necho file-updated has run\n",
+}
 _GREETER_RECONFIGURE = "#!/bin/sh\nkill -USR2 $(cat {{pkg.svc_pid_file}})\n"
 
 _REPORT_QUERY = """\
@@ -228,6 +240,7 @@ def _build(folder: Path, programs: Mapping[str, Path], version: str) -> None:
     defaults = f'port = {HTTP_PORT}\ntimeout = "5s"\ngreeting = ""\n'
     greeter = {**haproxy, "config/haproxy.conf": _GREETER_CONFIG, "default.toml": defaults}
     _service(origins, GREETER, HTTP_PORT, run, greeter)
+    _service(origins, COPYING_GREETER, HTTP_PORT, run.replace("config_path", "var_path"), greeter | _COPYING_HOOKS)
     _service(origins, BINDING_GREETER, HTTP_PORT, run, greeter, BINDS="backend=port")
     _service(
         origins, RECONFIGURING_GREETER, HTTP_PORT, f"{run} -W", greeter | {"hooks/reconfigure": _GREETER_RECONFIGURE}

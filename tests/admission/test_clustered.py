@@ -5,6 +5,12 @@ import pytest
 from tests.admission.workloads import clustered, review_workload
 
 NO_NAMES = {"resolve-members": ""}
+OWN_FILE = NO_NAMES | {"config": 'etcd-env-vars-file = "/etc/own/env"'}
+
+
+def with_variables(**values):
+    env = [{"name": name, "value": value} for name, value in values.items()]
+    return {"containers": [{"name": "web", "image": "i", "env": env}]}
 
 
 def mounting(folder):
@@ -27,6 +33,13 @@ def codes(manifest, before=None):
         (clustered("core/consul", NO_NAMES | {"stateless": "true"}), ""),
         (clustered("core/consul", NO_NAMES, pod={"dnsConfig": {"searches": ["web-members.shop.svc.local"]}}), ""),
         (clustered("acme/consul", NO_NAMES), ""),
+        (clustered("acme/web", podManagementPolicy="OrderedReady"), ""),
+        (clustered("core/etcd", OWN_FILE), ""),
+        (clustered("core/etcd", NO_NAMES | {"config-map": "own"}), ""),
+        (clustered("core/etcd", NO_NAMES | {"config": "etcd-client-end = 1"}), "ClusterPlanFails"),
+        (clustered("core/etcd", OWN_FILE | {"data-volume": ""}), "ClusterPlanFails"),
+        (clustered("core/etcd", OWN_FILE, pod=with_variables(CLUSTER_MEMBERS="web-0 web-1")), "ClusterPlanFails"),
+        (clustered("core/rabbitmq", pod=with_variables(RABBITMQ_MNESIA_DIR="/hab/svc/rabbitmq/data/db")), ""),
         (clustered("core/rabbitmq"), "ClusterPlanFails DataInVar"),
         (clustered("core/rabbitmq", pod=mounting("rabbitmq/var")), ""),
         (clustered("core/rabbitmq", pod=mounting("rabbitmq/var/db")), ""),
@@ -43,4 +56,5 @@ def test_edit_that_takes_var_off_the_volume_gets_a_warning():
 
 
 def test_scaling_to_zero_and_back_changes_no_member():
-    assert codes(clustered(replicas=0), before=clustered()) == codes(clustered(), before=clustered(replicas=0)) == set()
+    running, stopped = clustered("core/etcd"), clustered("core/etcd", replicas=0)
+    assert codes(stopped, before=running) == codes(running, before=stopped) == set()

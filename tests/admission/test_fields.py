@@ -108,7 +108,8 @@ def test_warnings_agree_with_what_real_nodes_do(name: str) -> None:
     ("paths", "security", "is_reported"),
     [
         (["var/db"], {}, True),
-        (["data/a/b"], {"readOnlyRootFilesystem": True}, True),
+        (["var/a/b"], {"readOnlyRootFilesystem": True}, True),
+        (["data/db", "static/uploads"], {}, False),
         (["var/db", "var"], {}, False),
         (["var/db"], {"runAsUser": 42}, False),
         (["config/tls"], {}, False),
@@ -119,4 +120,12 @@ def test_folder_that_a_mount_leaves_to_root_is_reported(paths, security, is_repo
     manifest = with_fields(
         {"volumes": [{"name": "own", "emptyDir": {}}]}, volumeMounts=mounts, securityContext=security
     )
-    assert ("can leave that to root" in str(review_workload(manifest))) is is_reported
+    assert ("FolderLeftToRoot" in review_workload(manifest).decision.warning_codes) is is_reported
+
+
+@pytest.mark.parametrize("path", ["static/theme", "data/seed.json", "var/tls"])
+@pytest.mark.parametrize(("source", "read_only"), [("configMap", False), ("persistentVolumeClaim", True)])
+def test_read_only_mount_below_a_folder_of_the_service_gets_no_warning(path, source, read_only):
+    mount = {"name": "own", "mountPath": f"/hab/svc/web/{path}", "readOnly": read_only}
+    manifest = with_fields({"volumes": [{"name": "own", source: {}}]}, volumeMounts=[mount])
+    assert not review_workload(manifest).decision.warnings

@@ -96,6 +96,13 @@ def clustered(package: str = "acme/web", changes: dict[str, str] | None = None, 
     return stateful_set(shape | (changes or {}), **spec)
 
 
+def waiting_for_ring(options=None, **container):
+    manifest = with_fields(**container)
+    metadata, options = manifest["spec"]["template"]["metadata"], {"wait-for-ring": "true"} | (options or {})
+    metadata["annotations"] = metadata["annotations"] | {f"habitat.sh/{name}": value for name, value in options.items()}
+    return manifest
+
+
 def warnings_at_apply(manifests: str) -> list[str]:
     """Return the warnings about the workloads among some manifests, in a namespace that is enabled.
 
@@ -168,7 +175,7 @@ CASES: dict[str, dict[str, Any]] = {
     ),
     "data in var": clustered("core/dex", replicas=1),
     "a cluster without names": clustered("core/etcd", {"resolve-members": ""}),
-    "members that start in order": clustered(podManagementPolicy="OrderedReady"),
+    "members that start in order": clustered("core/etcd", podManagementPolicy="OrderedReady"),
     "args of an old compose file": with_fields(args=["start", "acme/web", "-A"]),
     "a job": workload("Job"),
     "configuration in toml 1 1": workload(annotations=SERVICE | {"habitat.sh/config": "a = {b = 1,}"}),
@@ -185,6 +192,7 @@ CASES: dict[str, dict[str, Any]] = {
     "a volume below var": with_fields(
         {"volumes": [{"name": "db", "emptyDir": {}}]}, volumeMounts=[{"name": "db", "mountPath": "/hab/svc/web/var/db"}]
     ),
+    "a short startup probe": waiting_for_ring(startupProbe={"tcpSocket": {"port": 80}}),
     "standard input": with_fields(stdin=True),
     "no license": workload(annotations={"habitat.sh/service": "web"}),
     "a flag that overrides an annotation": workload(
@@ -203,11 +211,11 @@ EDITS: dict[str, dict[str, Any]] = {
     "another volume": stateful_set({"data-volume": "other"}),
     "no more injection": stateful_set({"inject": "false"}),
     "a pod becomes a group": stateful_set(),
-    "fewer members": clustered(),
+    "fewer members": clustered("core/etcd"),
 }
 """Later versions of `stateful_set()`, or of their entry in ORIGINALS."""
 
 ORIGINALS = {
     "a pod becomes a group": stateful_set({"topology": "standalone"}, replicas=1),
-    "fewer members": clustered(replicas=5),
+    "fewer members": clustered("core/etcd", replicas=5),
 }

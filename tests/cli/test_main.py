@@ -20,6 +20,7 @@ from click.testing import CliRunner
 from testbed.processes.command_line import DEPLOYMENT, SCRIPTS, run
 from testbed.servers.apiserver import FakeApiServer
 from testbed.servers.scripted import Request, scripted
+from tests.support.platforms import needs_linux
 from webhook import __version__
 from webhook.cli.commands.completion import for_kubectl
 from webhook.cli.group import LazyGroup
@@ -198,3 +199,19 @@ def test_completion_for_kubectl_lists_candidates_and_a_directive(
 def test_completion_offers_paths_wherever_one_is_allowed(words: str) -> None:
     candidates = ShellComplete(cli, {}, "habitat-webhook", "").get_completions(words.split(), "resu")
     assert [candidate.type for candidate in candidates] in (["file"], ["dir"])
+
+
+@needs_linux("/dev/full")
+@pytest.mark.parametrize("line", ["--help", "inject -", "annotations -o json"])
+def test_full_disk_gets_a_message(line):
+    result = execute("sh", "-c", f"habitat-webhook {line} >/dev/full", stdin=DEPLOYMENT)
+    assert (result.returncode, result.stderr.count("\n")) == (2, 1)
+    assert result.stderr.startswith("Error: cannot write the output: No space left on device")
+
+
+def test_latin_1_gets_substitutes_in_text_but_not_in_data():
+    text, data = (
+        execute("habitat-webhook", "explain", "RuleNotMet", "-o", output, PYTHONIOENCODING="latin-1").stdout
+        for output in ("text", "json")
+    )
+    assert ("warns: ...: ..." in text, "warns: …: …" in data) == (True, True)

@@ -98,8 +98,11 @@ def test_commands_print_the_warnings_of_validate(monkeypatch: pytest.MonkeyPatch
         explained = json.loads(run("explain", *options, "--offline", "-o", "json", stdin=text).stdout)["objects"]
         for manifest, of_inject, of_explain in zip(manifests, injected, explained, strict=True):
             expected = servers[label].validate(manifest).get("warnings", [])
-            assert of_inject == of_explain["warnings"], manifest
-            assert [text for text in of_inject if not text.startswith(ONLY_IN_COMMANDS)] == expected, manifest
+            for line, text in zip(of_inject, of_explain["warnings"], strict=True):
+                assert text in (line, line.partition(": ")[2]), manifest  # The line begins with the code.
+            assert [text for text in of_explain["warnings"] if not text.startswith(ONLY_IN_COMMANDS)] == expected, (
+                manifest
+            )
     unseen = {warning for warning in ApplyWarning if not any(server.has_sent(warning) for server in servers.values())}
     assert unseen == NEED_EARLIER_VERSION | NEED_SMALL_INSTALLATION, (
         "each warning needs a workload in tests/admission/workloads.py"

@@ -26,6 +26,7 @@ from webhook.common.findings.catalog import same_condition
 from webhook.common.findings.certificate_codes import CertificateCode
 from webhook.common.findings.doctor_codes import DoctorCode, ExplainCode
 from webhook.common.findings.event_reasons import EventReason
+from webhook.common.findings.file_warnings import FileWarning
 from webhook.common.findings.links import DOCS_URL, reference_link
 from webhook.common.findings.model import FindingKind
 from webhook.common.findings.pod_causes import Cause
@@ -151,6 +152,8 @@ def _warnings() -> str:
         table(ApplyWarning),
         "## Warnings about the pod template",
         table(PodWarning),
+        "## Warnings of inject",
+        table(FileWarning),
         "## Warnings of policy check",
         table(PolicyWarning),
     )

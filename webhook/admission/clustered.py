@@ -10,11 +10,13 @@ from webhook.admission.protection import Protection
 from webhook.admission.warnings import Detector, ReviewedWorkload
 from webhook.common.findings.apply_warnings import ApplyWarning
 from webhook.common.names.keys import PREFIX
-from webhook.common.objects.raw import annotations_of, mapping, string
+from webhook.common.objects.raw import annotations_of, mapping, objects, string
 from webhook.common.objects.volumes import outlives_pod
-from webhook.common.plans.catalog import CLUSTER_PLANS, DATA_IN_VAR
+from webhook.common.plans.catalog import CLUSTER_PLANS, DATA_IN_VAR, MEMBERS_VARIABLE, ClusterPlan
+from webhook.inject.annotations.consistency import config_variable
 from webhook.inject.member_dns import searches_of
 from webhook.inject.record import InjectionRecord
+from webhook.inject.volumes import mounts_by_path
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,14 +44,39 @@ def read_clustering(
         return Clustering(members_service)
 
     folder = f"/hab/svc/{package.partition('/')[2]}/{DATA_IN_VAR.get(package, 'data')}"
-    has_volume = outlives_pod(pod, container, folder)
+    has_volume = outlives_pod(pod, container, folder) or _has_moved_data(pod, container, package)
     has_names = any(str(domain).startswith(f"{subdomain}.") for domain in searches_of(spec))
-    can_cluster = has_names and has_volume and not protection.elects_leader
+    plan = CLUSTER_PLANS.get(package)
+    has_our_shape = has_names and not protection.elects_leader
+    can_cluster = has_volume and (has_our_shape or (plan and _may_name_members_itself(spec, container, plan)))
     return Clustering(
         members_service,
-        defect=CLUSTER_PLANS[package].defect if package in CLUSTER_PLANS and not can_cluster else "",
+        defect=plan.defect if plan and not can_cluster else "",
         lost_folder=folder if package in DATA_IN_VAR and not has_volume else "",
     )
+
+
+def _variables(container: Mapping[str, Any]) -> dict[str, str]:
+    return {string(variable, "name"): string(variable, "value") for variable in objects(container, "env")}
+
+
+def _has_moved_data(pod: Mapping[str, Any], container: Mapping[str, Any], package: str) -> bool:
+    """Return whether the service's own variable, which its plan does not set, puts its data on a volume."""
+    plan = CLUSTER_PLANS.get(package)
+    folder = _variables(container).get(plan.data_variable) if plan and plan.data_variable else None
+    return bool(folder and outlives_pod(pod, container, folder))
+
+
+def _may_name_members_itself(spec: Mapping[str, Any], container: Mapping[str, Any], plan: ClusterPlan) -> bool:
+    """Return whether a pod may give its members lasting addresses in another way than `new --clustered` does."""
+    service, variables = plan.package.partition("/")[2], _variables(container)
+    members, config = variables.get(MEMBERS_VARIABLE), variables.get(config_variable(service))
+    if members and "." not in members:
+        return False  # These are the short names, which need habitat.sh/resolve-members.
+    if spec.get("hostNetwork") or container.get("envFrom") or not variables.keys().isdisjoint(plan.member_variables):
+        return True
+    has_unseen_config = config == "" or any(path.startswith("/hab/user") for path in mounts_by_path(container))
+    return any(has_unseen_config or name in (config or "") for name in plan.member_settings)
 
 
 def clustering_of(reviewed: ReviewedWorkload) -> Clustering:
@@ -60,9 +87,13 @@ def clustering_of(reviewed: ReviewedWorkload) -> Clustering:
     return read_clustering(reviewed.injected, reviewed.injected_container, record, protection)
 
 
-def _resolves_members(reviewed: ReviewedWorkload) -> bool:
+def _has_fixed_members(reviewed: ReviewedWorkload) -> bool:
+    """Return whether the service expects a certain list of members. Other services may only need their names."""
     spec = reviewed.outcome.spec
-    return spec is not None and spec.options.resolve_members == "true" and reviewed.workload.kind == "StatefulSet"
+    if spec is None or spec.options.resolve_members != "true" or reviewed.workload.kind != "StatefulSet":
+        return False
+    is_known = reviewed.protection is not None and reviewed.protection.package in CLUSTER_PLANS
+    return is_known or MEMBERS_VARIABLE in _variables(reviewed.container)
 
 
 def _check_data_in_var(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
@@ -78,14 +109,14 @@ def _check_shape(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
 
 def _check_start_order(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
     is_ordered = reviewed.spec.get("podManagementPolicy") != "Parallel"
-    if _resolves_members(reviewed) and is_ordered and (reviewed.replicas or 0) > 1:
+    if _has_fixed_members(reviewed) and is_ordered and (reviewed.replicas or 0) > 1:
         yield {}
 
 
 def _check_size(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
     """Find a new number of members. Scaling to 0 and back changes none."""
     before = reviewed.before
-    if before is None or not _resolves_members(before) or before.has_leader_topology:
+    if before is None or not _has_fixed_members(before) or before.has_leader_topology:
         return
     if before.replicas and reviewed.replicas and before.replicas != reviewed.replicas:
         yield {"old": before.replicas, "new": reviewed.replicas}

@@ -14,11 +14,12 @@ from webhook.common.findings.apply_warnings import ApplyWarning
 from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.findings.warning import kinds_of
 from webhook.common.objects.raw import containers_of, mapping, objects, sequence, string
+from webhook.common.objects.volumes import var_folder
 from webhook.common.text import truncate
 from webhook.inject import image_files
 from webhook.inject.filesystem import SERVICE_USER, identity_of
 from webhook.inject.privileges import can_change_user, capabilities_in, has_capability
-from webhook.inject.volumes import Storage, mounts_by_path
+from webhook.inject.volumes import mounts_by_path
 
 Fields = Mapping[str, Any]
 
@@ -139,22 +140,24 @@ def _check_signals(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
         yield {}
 
 
-def _check_parents_of_mounts(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
-    """Find folders of the service that the runtime creates, so that the Supervisor does not set their owner.
+def _check_parent_of_mounts(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
+    """Find a folder var that the runtime creates, so that the Supervisor does not set its owner.
 
-    See habitat-sh/habitat, components/core/src/fs.rs, `create_svc_owned_dir`.
+    See habitat-sh/habitat, components/core/src/fs.rs, `create_svc_owned_dir`. That harms only a service that writes
+    beside the volume, as one that stores something in var usually does with its pid file or its log.
     """
     if reviewed.outcome.spec is None:
         return
-    storage = Storage(mounts_by_path(reviewed.injected_container))
-    if identity_of(_pod_spec(reviewed), reviewed.container).root:
-        is_affected = _changes_user(reviewed)
-    else:
-        is_affected = not image_files.creates_parents(storage.user_mounts)
-    for name in ("var", "data", "static") if is_affected else ():
-        folder = f"/hab/svc/{reviewed.outcome.spec.service}/{name}"
-        if storage.has_mount_below(folder) and folder not in storage.user_mounts:
-            yield {"folder": name}
+    spec, folder = _pod_spec(reviewed), var_folder(reviewed.outcome.spec.service)
+    mounts = mounts_by_path(reviewed.injected_container)
+    below = [mount for path, mount in mounts.items() if path.startswith(f"{folder}/") and not mount.get("readOnly")]
+    if not below or folder in mounts:
+        return
+    is_root = identity_of(spec, reviewed.container).root
+    is_affected = _changes_user(reviewed) if is_root else not image_files.creates_parents(mounts)
+    volumes = _mounted_volumes(spec, {"volumeMounts": below})
+    if is_affected and any(volume.keys().isdisjoint((*_PROJECTIONS, "image")) for volume in volumes):
+        yield {}
 
 
 def _check_container_fields(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
@@ -182,6 +185,6 @@ FIELD_CHECKS: Mapping[ApplyWarning, Detector] = {
     ApplyWarning.FILES_UNREADABLE: _check_private_files,
     ApplyWarning.CAPABILITY_DROPPED: _check_capabilities,
     ApplyWarning.SERVICE_NOT_SIGNALED: _check_signals,
-    ApplyWarning.FOLDER_LEFT_TO_ROOT: _check_parents_of_mounts,
+    ApplyWarning.FOLDER_LEFT_TO_ROOT: _check_parent_of_mounts,
     ApplyWarning.FIELD_IGNORED: _check_container_fields,
 }

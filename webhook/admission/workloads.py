@@ -24,6 +24,7 @@ from webhook.admission.response import (
     name_workload,
     policy_audit_annotations,
 )
+from webhook.admission.ring_wait import WAIT_CHECKS
 from webhook.admission.storage import STORAGE_CHECKS
 from webhook.admission.warnings import CHECKS, ReviewedWorkload, check_workload
 from webhook.common.findings.apply_warnings import ApplyWarning
@@ -44,6 +45,7 @@ ALL_CHECKS = {
     **CHECKS,
     **MESH_CHECKS,
     **FIELD_CHECKS,
+    **WAIT_CHECKS,
 }
 """The warnings about data come first, because a response has room for only a few."""
 

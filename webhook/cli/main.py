@@ -2,16 +2,21 @@
 
 from __future__ import annotations
 
+import errno
+import os
 import sys
 from pathlib import Path
 
 import click
 
 from webhook import __version__
+from webhook.cli.errors import ErrorExit
 from webhook.cli.group import LazyGroup
+from webhook.common.runtime.terminal import tolerate_any_encoding
 from webhook.common.text import PROGRAM
 
 _PLUGIN_EXECUTABLE = "kubectl-habitat"
+_NO_ROOM = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG)
 
 _SECTIONS = {
     "Write and check manifests": {
@@ -117,4 +122,14 @@ def program_name(started_as: str) -> str:
 
 def main() -> None:
     """Run the command line."""
-    cli.main(prog_name=program_name(sys.argv[0]))
+    tolerate_any_encoding()
+    try:
+        cli.main(prog_name=program_name(sys.argv[0]))
+    except OSError as error:
+        if error.errno not in _NO_ROOM:
+            raise
+        # Python would try to write the rest of its buffer when it exits.
+        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
+        problem = f"cannot write {error.filename or 'the output'}: {error.strerror}"
+        click.echo(f"Error: {problem}. The output is incomplete: free some space, and try again", err=True)
+        sys.exit(ErrorExit.exit_code)

@@ -6,6 +6,8 @@ from collections.abc import Collection
 
 from webhook.admission.warnings import ReviewedWorkload
 from webhook.admission.workloads import judge_workload
+from webhook.common.findings.file_warnings import FileWarning
+from webhook.common.findings.warning import WarningText
 from webhook.diagnosis.related_objects import RelatedObjects
 from webhook.inject.annotations.problems import Problem
 
@@ -19,7 +21,9 @@ def warnings_at_apply(
     the workload becomes a warning.
     """
     findings = related.findings(reviewed) if related else ()
-    of_status = (f"{finding.kind.code}: {finding.message}. {finding.advice}" for finding in findings)
+    of_status = (
+        WarningText.of(found.kind, f"{found.kind.code}: {found.message}. {found.advice}") for found in findings
+    )
     return (*_admission_warnings(reviewed, reported), *of_status)
 
 
@@ -28,7 +32,7 @@ def _admission_warnings(reviewed: ReviewedWorkload, reported: Collection[Problem
         return reviewed.outcome.warnings
     judgment = judge_workload(reviewed)
     refusals = (
-        f"the webhook refuses {problem.where}: {judgment.outcome.explained(problem)}"
+        FileWarning.REFUSED_AT_APPLY.text(field=problem.where, problem=judgment.outcome.explained(problem))
         for problem in judgment.problems
         if problem not in reported
     )

@@ -12,6 +12,7 @@ import click
 
 from webhook.common.commands import split_steps
 from webhook.common.findings.model import Finding, LogExcerpt, Severity
+from webhook.common.findings.warning import with_code
 from webhook.common.text import escape_controls, pluralize
 
 _SEVERITY_COLORS = {Severity.ERROR: "red", Severity.NOTE: "yellow", Severity.OK: "green"}
@@ -105,7 +106,7 @@ def remark_lines(**texts_by_label: Iterable[str]) -> Iterator[str]:
     """Yield an indented line for each text, with its keyword as a colored label: `error`, `warning` or `audit`."""
     for label, texts in texts_by_label.items():
         for text in texts:
-            yield f"  {click.style(f'{label}:', fg=_REMARK_COLORS[label])} {escape_controls(text)}"
+            yield f"  {click.style(f'{label}:', fg=_REMARK_COLORS[label])} {escape_controls(with_code(text))}"
 
 
 def format_epoch(seconds: float) -> str:

@@ -1,8 +1,7 @@
 """Check a workload against the Services, ConfigMaps and Secrets in the same files, with the code that `status` uses.
 
 An object is unknown, and causes no finding, if the files do not have it, have it twice, have it in a form that the
-API server would refuse, or have it in a form that another tool completes. Only the Service of
-habitat.sh/resolve-members is expected in the files, because it belongs to its StatefulSet.
+API server would refuse, or have it in a form that another tool completes.
 """
 
 from __future__ import annotations
@@ -120,13 +119,8 @@ class RelatedObjects:
 
     def _unresolved_members(self, reviewed: ReviewedWorkload) -> Iterator[Finding]:
         namespace, name = reviewed.context.namespace, clustering_of(reviewed).members_service
-        if not name:
-            return
-        if service := self._find("Service", namespace, name):
-            fault = service_fault(service, mapping(mapping(reviewed.injected, "metadata"), "labels"))
-        else:
-            fault = "" if (namespace, name) in self._by_kind["Service"] else "is not in these files"
-        if fault:
+        service = self._find("Service", namespace, name) if name else None
+        if service and (fault := service_fault(service, mapping(mapping(reviewed.injected, "metadata"), "labels"))):
             yield Finding(RingCode.MEMBERS_NOT_RESOLVED, describe_fault(name, fault))
 
     def _overridden_settings(self, options: Options, pod: RingPod) -> Iterator[Finding]:

@@ -7,7 +7,6 @@ from dataclasses import replace
 from typing import Any
 
 from webhook.common.findings.pod_warnings import PodWarning
-from webhook.common.findings.warning import truncate_warning
 from webhook.common.names.keys import EVICTABLE_VOLUMES, INJECTED, LAUNCH_SCRIPT, PEERS, PREFIX
 from webhook.common.names.rings import Ring
 from webhook.common.objects.raw import annotations_of, containers_of, mapping, running_containers, sequence
@@ -130,7 +129,7 @@ def _inject_again(pod: Pod, stored: InjectionRecord | None, context: InjectionCo
     """Inject a pod that has the record of an earlier injection, or the peers of a pod that it was copied from."""
     earlier = with_current_container(stored, pod) if stored else None
     if earlier and debug_pods.is_debug_copy(pod, earlier):
-        warnings = (truncate_warning(Reason.DEBUG_COPY.sentence),)
+        warnings = (PodWarning.DEBUG_COPY.text(),)
         return Outcome(Reason.DEBUG_COPY, debug_pods.leave_ring(pod, earlier), warnings, container=earlier.container)
 
     unwrapped, bare_pod, wrapper, choices = pod, pod, None, NO_EARLIER_CHOICES
@@ -256,7 +255,7 @@ class _Injection:
     def _skip_hand_written(self, target: Target) -> Outcome:
         """Skip a pod whose own command starts a Supervisor, or refuse it if it has annotations and violates a rule."""
         reason = Reason.HAND_WRITTEN_SUPERVISOR
-        self.collector.warnings = [truncate_warning(reason.advice)]
+        self.collector.warnings = [PodWarning.HAND_WRITTEN_SUPERVISOR.text()]
         if self.context.rules.has_conditions and has_habitat_annotations(self.pod):
             self.has_wrapper = True
             if own_settings := self._read_container(target):

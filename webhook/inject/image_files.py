@@ -32,7 +32,8 @@ _FOLDER, _MARKER = "current", "copied"
 
 _COPY = Script("init-image-files.sh").render(not_copied=NOT_COPIED, too_large=TOO_LARGE, failed=FAILED, folder=_FOLDER)
 _CLEAN, _REPLACE_LINKS = Script("launch-clean.sh"), Script("launch-clean-links.sh")
-_PID_FILES = ("pid", "*.pid", "pidfile", "running_pid")
+_AS_A_WORD = ("{}", "{}[-_.]*", "*[-_.]{}", "*[-_.]{}[-_.]*")
+_PID_FILES = tuple(pattern.format(word) for word in ("pid", "pidfile") for pattern in _AS_A_WORD)
 _LOCKS = ("lock", "*.lock", "lockfile", "*.lck", ".x*-lock")
 _NAME_TESTS = " -o ".join(f"-iname '{name}'" for name in (*_PID_FILES, *_LOCKS))
 

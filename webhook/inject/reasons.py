@@ -5,6 +5,8 @@ from __future__ import annotations
 from enum import Enum
 from typing import Self
 
+from webhook.common.findings.pod_warnings import PodWarning
+
 
 class Reason(Enum):
     """A stable code, a sentence for users, and advice on how to get a different result."""
@@ -40,7 +42,7 @@ class Reason(Enum):
     WINDOWS_POD = ("WindowsPod", "Windows pods are not supported.", "")
     DEBUG_COPY = (
         "DebugCopy",
-        "The pod is a copy from kubectl debug: it joins no ring, and has no probes of the webhook.",
+        PodWarning.DEBUG_COPY.meaning,
         "Keep the labels with --keep-labels if the copy has to join the ring.",
     )
     EPHEMERAL_UPDATE = ("EphemeralUpdate", "An ephemeral container was added to an existing pod.", "")
@@ -57,7 +59,7 @@ class Reason(Enum):
     HAND_WRITTEN_SUPERVISOR = (
         "HandWrittenSupervisor",
         "The container's own command already starts a Supervisor.",
-        'Remove `command`, or set habitat.sh/entrypoint: "custom" if it passes its args to the Supervisor.',
+        PodWarning.HAND_WRITTEN_SUPERVISOR.meaning,
     )
     POLICY_NEVER = ("PolicyNever", "A policy rule excludes this pod from injection.", "Ask your platform team.")
     UNSUITABLE = (

@@ -13,7 +13,7 @@ from tests.packages.generator.test_new_existing import Printed, api, secret
 __all__ = ["api"]
 
 KNOWN = ("core/etcd", "core/consul", "core/rabbitmq")
-DATA, VAR = "{{pkg.svc_data_path}}", "{{pkg.svc_var_path}}"
+DATA, VAR, COMPOSED = "{{pkg.svc_data_path}}", "{{pkg.svc_var_path}}", "{{pkg.svc_path}}/data"
 
 
 @pytest.fixture
@@ -48,9 +48,9 @@ def test_cluster_is_injected_without_a_warning_and_stays_the_same(package, optio
     assert new(package, "--clustered", *options).text == first.text
 
 
-def test_inject_says_if_the_service_of_the_members_is_missing_or_unfit(new):
+def test_inject_says_if_the_service_of_the_members_is_unfit(new):
     text = new("acme/ledger", "--clustered").text
-    assert "ledger-members is not in these files" in inject(json.dumps(parse_yaml_stream(text)[0])).stderr
+    assert inject(json.dumps(parse_yaml_stream(text)[0]), "--strict").exit_code == 0  # Another file may have it.
     assert "ledger-members is not headless" in inject(text.replace("  clusterIP: None\n", "")).stderr
 
 
@@ -121,9 +121,36 @@ def test_var_is_kept_only_where_that_erases_nothing(package, template, new, api)
     assert outcome() == (True, False)
 
 
-def test_package_that_uses_its_data_folder_does_not_keep_var(new):
-    printed = new("acme/ledger", "--storage=1Gi")
-    assert (keeps_var(printed), "--keep-var" in printed.notes) == (False, False)
+@pytest.mark.parametrize("template", [DATA, COMPOSED, '"{{ pkg.svc_path }}"/data/db', "${pkg_svc_path}/data"])
+def test_package_that_uses_its_data_folder_does_not_keep_var(template, new):
+    printed = new("acme/ledger", "--storage=1Gi", template=template)
+    assert (keeps_var(printed), "keep-var" in printed.notes) == (False, False)
+
+
+@pytest.mark.parametrize("template", [VAR, "{{pkg.svc_path}}/database"])
+def test_guess_about_var_has_a_note_and_can_be_turned_off(template, new, api):
+    line = ("acme/ledger", "--storage=1Gi")
+    declined = new(*line, "--no-keep-var", template=template)
+    assert (keeps_var(declined), "keep-var" in declined.notes) == (False, False)
+    assert "add --no-keep-var" in new(*line, template=template).apply(api).notes
+    removed = new(*line, "--no-keep-var", template=template)
+    assert (keeps_var(removed), "--keep-var brings them back" in removed.notes) == (False, True)
+
+
+def test_var_with_known_data_is_not_taken_from_running_pods(new, api):
+    new("core/rabbitmq", "--storage=1Gi").apply(api)
+    refused = new("core/rabbitmq", "--storage=1Gi", "--no-keep-var")
+    assert (refused.exit_code, "would start empty" in refused.notes) == (2, True)
+
+
+def test_var_that_an_earlier_release_may_have_kept_is_not_dropped_in_silence(new, api):
+    line = ("acme/ledger", "--storage=1Gi")
+    assert keeps_var(new(*line, "--clustered", "--offline", template=COMPOSED))
+    assert "add --keep-var" in new(*line, "--offline", template=COMPOSED).notes
+    api["persistentvolumeclaims"] = [{"metadata": {"name": "data-ledger-0"}}]
+    assert "add --keep-var" in new(*line, template=DATA).notes
+    assert keeps_var(new(*line, template=COMPOSED).apply(api))
+    assert keeps_var(new(*line, template=COMPOSED))
 
 
 @pytest.mark.parametrize(

@@ -16,6 +16,7 @@ from webhook.common.names.rings import Ring
 from webhook.inject import InjectionContext, apply, inject
 from webhook.rings.core.pod_parser import ring_pod
 from webhook.rings.core.pods import PEERS_MANAGER, Owner, RingPod
+from webhook.rings.observation.registry import hostname_matches
 
 NOON = NOW.timestamp()
 RECORD = "habitat.sh/injected"
@@ -273,3 +274,10 @@ def test_ring_pod_stays_small_however_much_a_tenant_writes(source: str) -> None:
         if path.startswith(("/metadata/annotations", "/metadata/ownerReferences", "/spec")):
             large = jsonpatch.apply_patch(pod, [{"op": "replace", "path": path, "value": "1\n" * 30_000}])
             assert len(repr(ring_pod(large))) < 3000, path
+
+
+@pytest.mark.parametrize(("reported", "matches"), [("shop.example", True), ("web-0", True), ("web-1", False)])
+def test_supervisor_is_recognized_whether_or_not_its_kubelet_overrides_the_host_name(reported, matches):
+    pod = injected()
+    pod["spec"]["hostnameOverride"] = "shop.example"
+    assert hostname_matches(ring_pod(pod), reported) == matches

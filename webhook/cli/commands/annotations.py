@@ -12,7 +12,7 @@ from webhook.cli.output.formats import format_option
 from webhook.common.manifests.json_stream import dump_json
 from webhook.common.names.keys import DEFAULT_PREFIX, PREFIX, WRITTEN
 from webhook.common.runtime.errors import CommandError
-from webhook.common.runtime.terminal import echo
+from webhook.common.runtime.terminal import echo, echo_data
 from webhook.common.text import PROGRAM, closest_match
 from webhook.inject.annotations.declaration import Option
 
@@ -42,11 +42,11 @@ def explain_annotations(names: tuple[str, ...], output: str) -> None:
         raise click.UsageError(f"-o {output} always prints all annotations; omit {' '.join(names)}.")
     selected = [_find_option(name) for name in names]
     if output == "json":
-        click.echo(dump_json([as_json(option) for option in selected or ALL_OPTIONS]))
+        echo_data(dump_json([as_json(option) for option in selected or ALL_OPTIONS]))
     elif output == "schema":
-        click.echo(dump_json(as_schema()))
+        echo_data(dump_json(as_schema()))
     elif output == "markdown":
-        click.echo(as_markdown(), nl=False)
+        echo_data(as_markdown(), nl=False)
     else:
         echo(as_text(selected, shutil.get_terminal_size().columns), err=False)
 

@@ -11,9 +11,10 @@ from webhook.admission.policy.policy import Policy
 from webhook.cli.group import Command
 from webhook.cli.manifests.injection import inject_workload
 from webhook.cli.manifests.metadata import namespace_lookup
-from webhook.cli.manifests.pipeline import transform_manifests, with_warnings_as_errors
+from webhook.cli.manifests.pipeline import transform_manifests
+from webhook.cli.manifests.strictness import judge_warnings, parse_codes
 from webhook.cli.manifests.templates import ASSUMED_NAMESPACE, for_each_template
-from webhook.cli.options.common import domain_option, shared_rings_option
+from webhook.cli.options.common import domain_option, parsed_by, shared_rings_option
 from webhook.cli.options.manifests import manifest_options, policy_options
 from webhook.common.manifests.documents import ManifestReader
 from webhook.common.text import PROGRAM
@@ -27,7 +28,7 @@ Examples:
   {PROGRAM} inject deployment.yaml | kubectl apply -f -
   {PROGRAM} inject deployment.yaml --diff
   helm template . | {PROGRAM} inject - -n shop > injected.yaml
-  {PROGRAM} inject manifests/ -o report --strict
+  {PROGRAM} inject manifests/ -o report --strict --ignore GraceTooShort
 
 \b
 Exit status:
@@ -46,6 +47,14 @@ Exit status:
 )
 @policy_options()
 @click.option("--strict", is_flag=True, help="Treat warnings as errors, as a check in CI should.")
+@click.option(
+    "--ignore",
+    "ignored",
+    multiple=True,
+    callback=parsed_by(parse_codes),
+    metavar="CODE",
+    help="Accept the warning with this code: do not show it, and do not fail on it. Can be repeated.",
+)
 def inject(
     files: tuple[str, ...],
     namespace: str,
@@ -58,6 +67,7 @@ def inject(
     recursive: bool,
     keep_going: bool,
     strict: bool,
+    ignored: frozenset[str],
 ) -> None:
     """Print manifests as the webhook would change them.
 
@@ -84,6 +94,5 @@ def inject(
         inject_workload, installation=installation, find_namespace=find_namespace, related=related
     )
     transform = for_each_template(inject_template, manifests, namespace)
-    if strict:
-        transform = with_warnings_as_errors(transform)
-    transform_manifests(manifests, transform, output, "injected", keep_going=keep_going)
+    judge = partial(judge_warnings, ignored=ignored, strict=strict)
+    transform_manifests(manifests, transform, output, "injected", keep_going=keep_going, judge=judge)

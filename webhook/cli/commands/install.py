@@ -27,7 +27,7 @@ from webhook.common.findings.links import DOCS_URL
 from webhook.common.manifests.installation import POLICY_CONFIG_MAP, render
 from webhook.common.runtime.build import commit, released_image, version_text
 from webhook.common.runtime.errors import CommandError
-from webhook.common.runtime.terminal import note
+from webhook.common.runtime.terminal import echo_data, note
 from webhook.common.text import PROGRAM, escape_controls, list_names, quote_value
 from webhook.diagnosis.cluster.connection import connection_arguments
 from webhook.diagnosis.cluster.existing_installation import ENFORCE_LABEL, ExistingInstallation, read_existing
@@ -146,7 +146,7 @@ def install(
         namespace, image, policy_yaml, pull_secrets, with_namespace=not existing or existing.manages_namespace
     )
     header = f"# habitat-webhook {version_text(__version__, commit())}, printed by `{PROGRAM} install`.\n"
-    click.echo((header + manifests).encode(), nl=False)
+    echo_data(header + manifests, nl=False)
 
 
 def _check_conflicts(existing: ExistingInstallation, kubectl: Quoted, *, has_policy: bool) -> None:

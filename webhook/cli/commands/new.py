@@ -15,7 +15,7 @@ from webhook.cli.options.common import connection_options, namespace_option, par
 from webhook.cli.options.packages import DEFAULT_MAX_GIB, PACKAGE_HELP, PackageOptions, package_errors, package_options
 from webhook.common.plans.catalog import find_plan
 from webhook.common.runtime.errors import CommandError
-from webhook.common.runtime.terminal import note
+from webhook.common.runtime.terminal import echo_data, note
 from webhook.common.text import PROGRAM, escape_controls, list_names, quote_value
 from webhook.diagnosis.cluster.existing_workload import read_existing
 from webhook.diagnosis.cluster.preflight import preflight_warnings
@@ -113,11 +113,11 @@ Exit status:
     help="Print a StatefulSet that gives each pod a volume of this size for the service's data, such as 10Gi.",
 )
 @click.option(
-    "--keep-var",
-    "keeps_var",
-    is_flag=True,
-    help="Also keep the service's folder var on that volume.  [default: if the workload does not run yet, and its "
-    "package never names its data folder]",
+    "--keep-var/--no-keep-var",
+    "var_flag",
+    default=None,
+    help="Whether that volume also keeps the service's folder var.  [default: as in the running workload; for a new "
+    "one, if its package never names its data folder]",
 )
 @click.option(
     "--ready-command",
@@ -192,7 +192,7 @@ def new(*, defaults: bool, force: bool, offline: bool, **values: Any) -> None:
         default_toml = with_hooks_of(setup, description).default_toml
         if default_toml is None:
             raise CommandError(_metadata_is_empty(description))
-        click.echo("\n".join(map(escape_controls, default_toml.expandtabs(4).splitlines())))
+        echo_data("\n".join(map(escape_controls, default_toml.expandtabs(4).splitlines())))
         return
     if description.default_toml is None:
         note(_metadata_is_empty(description))
@@ -215,7 +215,7 @@ def new(*, defaults: bool, force: bool, offline: bool, **values: Any) -> None:
         workload = replace(workload, restart_delay_obstacle=obstacle)
     manifest = generate(description, workload, existing)
     description, workload, text = manifest.description, manifest.workload, manifest.text
-    click.echo(text, nl=False)
+    echo_data(text, nl=False)
     try:
         cluster_notes = () if offline else tuple(preflight_warnings(text, workload.namespace, kubeconfig, context))
     except CommandError as error:

@@ -12,7 +12,7 @@ from webhook.cli.options.ring_selection import ring_options
 from webhook.cli.output.formats import EXIT_ERRORS_FOUND, format_option
 from webhook.cli.output.ring_graph import as_dot, as_text
 from webhook.common.runtime.errors import CommandError
-from webhook.common.runtime.terminal import echo
+from webhook.common.runtime.terminal import echo, echo_data
 from webhook.common.text import PROGRAM, escape_controls
 from webhook.diagnosis.cluster.connection import api_errors
 from webhook.diagnosis.cluster.empty_rings import find_ring_objects, prune_ring
@@ -71,8 +71,10 @@ def graph(name: str, output: str, **options: Any) -> None:
     """
     with open_ring_reader(RingOptions(**options)) as cluster:
         report = cluster.report(cluster.read(), with_evidence=False)
-    draw = as_dot if output == "dot" else as_text
-    click.echo((draw(_select_rings(report, name)) + "\n").encode(), nl=False)
+    if output == "dot":
+        echo_data(as_dot(_select_rings(report, name)))
+    else:
+        click.echo(as_text(_select_rings(report, name)))
 
 
 @click.command(cls=Command, epilog=_PRUNE_EPILOG)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from typing import Any
 
 import click
@@ -13,14 +13,13 @@ from webhook.cli.errors import ErrorExit
 from webhook.cli.output.diff import colorize, unified_diff
 from webhook.cli.output.formats import EXIT_ERRORS_FOUND
 from webhook.cli.output.report import ReportEntry, Status, render_report
+from webhook.common.findings.file_warnings import FileWarning
 from webhook.common.manifests.documents import Document, Format, ManifestReader
 from webhook.common.manifests.json_stream import dump_json
 from webhook.common.manifests.output import DocumentText, join_documents, render_document
 from webhook.common.runtime.errors import UnreadableInputError
 from webhook.common.runtime.terminal import echo
-from webhook.common.text import escape_controls, pluralize
-
-_COMMENTS_LOST = "its comments are lost, because its formatting cannot be preserved"
+from webhook.common.text import escape_controls
 
 
 @dataclass(slots=True)
@@ -35,22 +34,6 @@ class DocumentResult:
 
 
 DocumentTransform = Callable[[Document], DocumentResult]
-
-
-def with_warnings_as_errors(transform: DocumentTransform) -> DocumentTransform:
-    """Return a transform for which an object with warnings is invalid."""
-
-    def strict_entry(entry: ReportEntry) -> ReportEntry:
-        if not entry.warnings or entry.status is Status.INVALID:
-            return entry
-        headline = f"fails --strict, {pluralize(len(entry.warnings), 'warning')}:"
-        return replace(entry, status=Status.INVALID, headline=headline, problems=entry.warnings, warnings=())
-
-    def strict_transform(document: Document) -> DocumentResult:
-        result = transform(document)
-        return replace(result, entries=list(map(strict_entry, result.entries)))
-
-    return strict_transform
 
 
 @dataclass(slots=True)
@@ -77,11 +60,17 @@ class _FileResult:
             texts = [render_document(document, value, manifest_format) for document, value in result.replacements]
             self.documents += texts
             if any(text.comments_lost for text in texts):
-                self.entries[-1] = self.entries[-1].with_warnings(_COMMENTS_LOST)
+                self.entries[-1] = self.entries[-1].with_warnings(FileWarning.COMMENTS_LOST.text())
 
 
 def transform_manifests(
-    manifests: ManifestReader, transform: DocumentTransform, output: str | None, verb: str, *, keep_going: bool
+    manifests: ManifestReader,
+    transform: DocumentTransform,
+    output: str | None,
+    verb: str,
+    *,
+    keep_going: bool,
+    judge: Callable[[ReportEntry], ReportEntry] = lambda entry: entry,
 ) -> None:
     """Transform all documents, then write the result to standard output and the report to standard error.
 
@@ -89,7 +78,8 @@ def transform_manifests(
     written, because `kubectl apply --prune` would delete the objects that a partial result lacks. With `keep_going`,
     the readable documents of all files without invalid objects are written anyway.
 
-    `verb` describes the changed objects in the report's totals, for example "injected".
+    `verb` describes the changed objects in the report's totals, for example "injected". `judge` decides what the
+    warnings of an object lead to.
     """
     files: dict[str, _FileResult] = {}
     manifest_format: Format = "json" if output == "json" else "yaml" if output == "yaml" else manifests.format
@@ -101,6 +91,8 @@ def transform_manifests(
     if all_empty and not manifests.errors:
         raise manifests.empty_input_error()
     manifests.warn()
+    for file in files.values():
+        file.entries = list(map(judge, file.entries))
 
     invalid = {source: file for source, file in files.items() if file.is_invalid}
     to_write = {source: file for source, file in files.items() if not file.is_invalid}

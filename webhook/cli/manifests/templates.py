@@ -9,6 +9,7 @@ from typing import Any
 from webhook.cli.manifests import flux
 from webhook.cli.manifests.pipeline import DocumentResult, DocumentTransform
 from webhook.cli.output.report import ReportEntry, Status, not_an_object_entry
+from webhook.common.findings.file_warnings import FileWarning
 from webhook.common.manifests.documents import Document, ManifestReader
 from webhook.common.objects.raw import controller_of, mapping
 from webhook.inject.workloads import (
@@ -24,7 +25,6 @@ ASSUMED_NAMESPACE = "default"
 
 _KINDS_WITH_IMMUTABLE_TEMPLATE = {"Pod", "Job"}
 
-_NOT_CHECKED = "these templates are not checked: the webhook checks and injects the pods when they are created"
 _PARTIAL_OBJECT = (
     "it is unchanged, because it has only some fields of a {kind}. "
     "If it is a kustomize patch, inject the output of `kubectl kustomize`."
@@ -89,7 +89,9 @@ def _transform_object(
         return TemplateChange(not_an_object_entry(document))
     a_kind = f"{'an' if kube_object.kind[0] in 'AEIO' else 'a'} {kube_object.kind}"
     if kube_object.has_other_templates:
-        return skip(kube_object, f"NotChecked: {a_kind} has pod templates in several places.", _NOT_CHECKED)
+        return skip(
+            kube_object, f"NotChecked: {a_kind} has pod templates in several places.", FileWarning.NOT_CHECKED.text()
+        )
     if kube_object.template_path is None and kube_object.corrected_type:
         return skip(kube_object, f"UnknownType: {_unknown_type_message(kube_object)}")
     if kube_object.template_path is None:
@@ -122,7 +124,9 @@ def _unknown_type_message(workload: KubeObject) -> str:
     if workload.corrected_type is None:
         return ""
     version, kind = workload.corrected_type
-    return f"Kubernetes has no {workload.kind} in apiVersion {workload.api_version}: write {version} and {kind}"
+    return FileWarning.UNKNOWN_TYPE.text(
+        kind=workload.kind, version=workload.api_version, correction=f"{version} and {kind}"
+    )
 
 
 def _apply_warnings(workload: KubeObject) -> Iterator[str]:
@@ -132,10 +136,9 @@ def _apply_warnings(workload: KubeObject) -> Iterator[str]:
     if not mapping(workload.value, "metadata").get("uid"):  # Only objects from a cluster have a uid.
         return
     if owner := controller_of(workload.value):
-        owner_label = f"{owner.get('kind')}/{owner.get('name')}"
-        yield f"it was created by {owner_label}, which replaces it: change the manifest of {owner_label} instead"
+        yield FileWarning.OWNED_OBJECT.text(owner=f"{owner.get('kind')}/{owner.get('name')}")
     elif workload.kind in _KINDS_WITH_IMMUTABLE_TEMPLATE:
-        yield "it exists, and its containers cannot change: use `kubectl replace --force` instead of `kubectl apply`"
+        yield FileWarning.IMMUTABLE_OBJECT.text()
 
 
 def _object_patch(

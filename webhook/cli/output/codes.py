@@ -11,6 +11,7 @@ import click
 
 from webhook import __version__
 from webhook.common.findings.catalog import ALL_KINDS
+from webhook.common.findings.file_warnings import FileWarning
 from webhook.common.findings.links import DOCS_URL, reference_link
 from webhook.common.findings.model import FINDINGS_PAGE
 from webhook.common.findings.pod_warnings import PolicyWarning
@@ -24,6 +25,7 @@ from webhook.rings.reporting.outages import Symptom
 
 _JSON_VERSION = 1
 _WIDTH = 100
+_WARNING_COMMANDS: dict[type, str] = {PolicyWarning: "policy check", FileWarning: "inject"}
 _MARKDOWN_LINK = re.compile(r"\[([^\]]+)\]\(([^)]+)\)")
 
 
@@ -41,7 +43,7 @@ class CodeEntry:
 def all_codes() -> Iterator[CodeEntry]:
     """Yield an entry for each row of the manual's reference pages."""
     for kind in ALL_KINDS:
-        command = "policy check" if isinstance(kind, PolicyWarning) else "kubectl apply"
+        command = _WARNING_COMMANDS.get(type(kind), "kubectl apply")
         meaning = f"{command} warns: {kind.outline}" if isinstance(kind, WarningKind) else kind.meaning
         advice = _MARKDOWN_LINK.sub(rf"\1 ({DOCS_URL}/\2)", kind.advice)
         yield CodeEntry(kind.code, meaning, advice, reference_link(kind))

@@ -10,7 +10,7 @@ import click
 
 from webhook.cli.options.common import Decorator
 from webhook.common.manifests.json_stream import dump_json
-from webhook.common.runtime.terminal import echo, note
+from webhook.common.runtime.terminal import echo, echo_data, note
 
 EXIT_ERRORS_FOUND = 1
 
@@ -49,7 +49,7 @@ def print_result(
     or changes its meaning, but not when one is added. `notes` accompany the text format, on standard error.
     """
     if output == "json":
-        click.echo(dump_json(to_json()))
+        echo_data(dump_json(to_json()))
     else:
         echo(to_text(), err=False)
         note(*notes)

@@ -8,6 +8,7 @@ from enum import Enum
 
 import click
 
+from webhook.common.findings.warning import with_code
 from webhook.common.manifests.documents import Document
 from webhook.common.text import escape_controls, escaped_lines
 
@@ -48,9 +49,9 @@ class ReportEntry:
         for prefix, text in self.details:
             yield f"  {prefix}: {_indent_continuation(text)}"
         for problem in self.problems:
-            yield f"  {click.style('error:', fg='red')} {_indent_continuation(problem)}"
+            yield f"  {click.style('error:', fg='red')} {_indent_continuation(with_code(problem))}"
         for warning in self.warnings:
-            yield f"  {click.style('warning:', fg='yellow')} {_indent_continuation(warning)}"
+            yield f"  {click.style('warning:', fg='yellow')} {_indent_continuation(with_code(warning))}"
 
 
 def _indent_continuation(text: str) -> str:

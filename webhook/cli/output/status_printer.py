@@ -14,6 +14,7 @@ import click
 from webhook.cli.output.status_json import as_json
 from webhook.cli.output.status_text import Style, render
 from webhook.common.manifests.json_stream import dump_json
+from webhook.common.runtime.terminal import echo_data
 from webhook.common.text import escape_controls
 from webhook.diagnosis.status.report import RingReport
 
@@ -98,5 +99,8 @@ def _stale_warning(watch_error: str) -> str:
 
 
 def _write(text: str) -> None:
-    """Write UTF-8 regardless of the locale, because the tree uses box-drawing characters."""
-    click.echo((text + "\n").encode(), nl=False)
+    """Write a report. Only a terminal gets its own encoding, with substitutes for the lines of the tree."""
+    if sys.stdout.isatty():
+        click.echo(text)
+    else:
+        echo_data(text)

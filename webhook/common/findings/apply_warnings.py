@@ -280,10 +280,18 @@ class ApplyWarning(WarningKind, Enum):
     )
     FOLDER_LEFT_TO_ROOT = (
         "FolderLeftToRoot",
-        "a volume below the service's {folder} folder can leave that to root: mount an emptyDir on {folder}, too",
+        "if the image lacks the folder var, a volume below it leaves it to root: only then mount an emptyDir on var",
         (
-            "If the image lacks `/hab/svc/<service>/var`, `data`, or `static`, the runtime creates it for root, and "
-            "the service cannot write there."
+            "The service then logs `Permission denied` for its other files in `/hab/svc/<service>/var`. If it works, "
+            "change nothing, because the emptyDir would hide the files that the image has there."
+        ),
+    )
+    PROBE_ENDS_WAIT = (
+        "ProbeEndsWait",
+        "{probe} can restart the container while it waits for its ring: raise failureThreshold to {threshold}",
+        (
+            "Without a controller, the service [starts after 30 seconds](configuration.md#wait-for-the-ring), so the "
+            "kubelet would kill each attempt. The advised threshold adds that time to what the probe allows now."
         ),
     )
     FIELD_IGNORED = (

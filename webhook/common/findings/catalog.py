@@ -7,6 +7,7 @@ from webhook.common.findings.certificate_codes import CertificateCode
 from webhook.common.findings.check_codes import CheckCode
 from webhook.common.findings.doctor_codes import DoctorCode, ExplainCode
 from webhook.common.findings.event_reasons import EventReason
+from webhook.common.findings.file_warnings import FileWarning
 from webhook.common.findings.model import FindingKind
 from webhook.common.findings.pod_causes import Cause
 from webhook.common.findings.pod_warnings import PodWarning, PolicyWarning
@@ -15,6 +16,7 @@ from webhook.common.findings.ring_codes import RingCode
 ALL_KINDS: tuple[FindingKind, ...] = (
     *ApplyWarning,
     *PodWarning,
+    *FileWarning,
     *PolicyWarning,
     *ExplainCode,
     *Cause,

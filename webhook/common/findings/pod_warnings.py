@@ -59,7 +59,10 @@ class PodWarning(WarningKind, Enum):
     SUPERVISOR_UPDATES_ITSELF = (
         "SupervisorUpdatesItself",
         "--auto-update replaces the Supervisor in running pods: remove the flag, and build a new image instead",
-        "No rule of the policy limits this flag. A NetworkPolicy that blocks Builder prevents the update.",
+        (
+            "The pods work, so this warning does not fail `inject --strict`. No rule of the policy limits this flag. A "
+            "NetworkPolicy that blocks Builder prevents the update."
+        ),
     )
     REMOVED_SUBCOMMAND = (
         "RemovedSubcommand",
@@ -232,6 +235,16 @@ class PodWarning(WarningKind, Enum):
         "See [Stopping](what-is-injected.md#stopping).",
     )
     HANDOVER_TIME_SHORT = "HandoverTimeShort", "a leader needs {seconds} s to hand over, or it can lose writes: {cure}"
+
+    # These repeat why a pod is not injected.
+    DEBUG_COPY = (
+        "DebugCopy",
+        "The pod is a copy from kubectl debug: it joins no ring, and has no probes of the webhook.",
+    )
+    HAND_WRITTEN_SUPERVISOR = (
+        "HandWrittenSupervisor",
+        'Remove `command`, or set habitat.sh/entrypoint: "custom" if it passes its args to the Supervisor.',
+    )
 
     # Rules of the policy
     RULE_NOT_MET = (

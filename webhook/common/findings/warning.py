@@ -21,7 +21,13 @@ class WarningText(str):
     """The text of a warning, which knows its kind. It is a string, because `webhook.inject` returns those."""
 
     __slots__ = ("kind",)
-    kind: WarningKind
+    kind: FindingKind
+
+    @classmethod
+    def of(cls, kind: FindingKind, text: str) -> WarningText:
+        warning = cls(text)
+        warning.kind = kind
+        return warning
 
 
 class WarningKind(FindingKind):
@@ -32,9 +38,7 @@ class WarningKind(FindingKind):
 
     def text(self, **values: object) -> WarningText:
         """Return the text with these values, escaped and cut for the API server."""
-        text = WarningText(truncate_warning(escape_controls(self.meaning.format(**values))))
-        text.kind = self
-        return text
+        return WarningText.of(self, truncate_warning(escape_controls(self.meaning.format(**values))))
 
     @property
     def outline(self) -> str:
@@ -46,6 +50,17 @@ class WarningKind(FindingKind):
         return "reference/warnings.md"
 
 
-def kinds_of(warnings: Iterable[str]) -> list[WarningKind]:
-    """Return the kinds of these warnings, without duplicates. One that repeats a reason of the engine has none."""
+def kinds_of(warnings: Iterable[str]) -> list[FindingKind]:
+    """Return the kinds of these warnings, without duplicates."""
     return list(dict.fromkeys(text.kind for text in warnings if isinstance(text, WarningText)))
+
+
+def code_of(warning: str) -> str:
+    """Return the code of a warning, or "" for any other text."""
+    return warning.kind.code if isinstance(warning, WarningText) else ""
+
+
+def with_code(warning: str) -> str:
+    """Return a warning as the command line prints it, with its code at the beginning."""
+    code = code_of(warning)
+    return f"{code}: {warning.removeprefix(f'{code}: ')}" if code else warning

@@ -133,6 +133,11 @@ class ClusterPlan:
     package: str = ""
     defect: str = ""
     """What goes wrong in several pods without lasting names and volumes, as a clause."""
+    member_settings: Sequence[str] = ()
+    member_variables: Sequence[str] = ()
+    """A manifest with one of these settings or variables may name the members in its own way, so it gets no warning."""
+    data_variable: str = ""
+    """The variable with which a manifest can move the service's data."""
     member: str = "{}"
     separator: str = " "
     """These two say how the variable with the members spells and joins their host names."""
@@ -175,6 +180,7 @@ def _read_files(folder: Traversable) -> list[str]:
 PLANS = [parse_plan(text) for text in _read_files(files(__package__))]
 CLUSTER_PLANS = {plan.package: plan for plan in map(_parse_cluster_plan, _read_files(files(__package__) / "clustered"))}
 CLUSTER_FILES_FOLDER = "/etc/service-cluster"
+SIZE_VARIABLE, MEMBERS_VARIABLE = "CLUSTER_SIZE", "CLUSTER_MEMBERS"
 
 DATA_IN_VAR = {"core/crate": "var/data", "core/dex": "var", "core/rabbitmq": "var/db"}
 """The public plans that do not use their data folder, each with the folder of the service that has its data."""

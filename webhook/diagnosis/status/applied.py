@@ -23,5 +23,6 @@ def check_applied(facts: RingFacts) -> Iterator[Finding]:
         advice = RingCode.STORED_ONLY_IN_RING.advice
         if early := sorted({p.workload.argument for p in pods if not (p.waits_for_ring or p.has_leader_topology)}):
             cure = f'set {PREFIX}wait-for-ring: "true" on the pod template'
-            advice = f"New pods of {join_names(early)} can serve before they have them: {cure}. {advice}"
+            risk = "can serve before they have them, and keep the defaults if an init hook copies the configuration"
+            advice = f"New pods of {join_names(early)} {risk}: {cure}. {advice}"
         yield Finding(RingCode.STORED_ONLY_IN_RING, message, tuple(map(full_name, pods)), advice=advice)

@@ -11,10 +11,10 @@ from dataclasses import replace
 
 from webhook.common.findings.links import DOCS_URL
 from webhook.common.objects.raw import string
-from webhook.common.plans.catalog import CLUSTER_PLANS
+from webhook.common.plans.catalog import CLUSTER_PLANS, MEMBERS_VARIABLE, SIZE_VARIABLE
 from webhook.common.runtime.errors import CommandError
 from webhook.common.text import escape_controls
-from webhook.packages.generator.existing import MEMBERS_VARIABLE, SIZE_VARIABLE, USER_TOML, Existing, StoredWorkload
+from webhook.packages.generator.existing import USER_TOML, Existing, StoredWorkload
 from webhook.packages.generator.flags import MAJORITY_REPLICAS
 from webhook.packages.generator.model import WorkloadOptions
 from webhook.packages.generator.setting_paths import parse_settings, split_path

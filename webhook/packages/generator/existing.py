@@ -10,11 +10,11 @@ from typing import Any
 
 from webhook.common.names.keys import PREFIX
 from webhook.common.objects.raw import annotations_of, mapping, sequence, string
+from webhook.common.plans.catalog import MEMBERS_VARIABLE
 from webhook.inject import uninject
 from webhook.inject.lifecycle import DEFAULT_GRACE_SECONDS
 
 USER_TOML = "user.toml"
-SIZE_VARIABLE, MEMBERS_VARIABLE = "CLUSTER_SIZE", "CLUSTER_MEMBERS"
 _LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 
 

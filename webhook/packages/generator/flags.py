@@ -87,7 +87,7 @@ def workload_options(
         raise FlagError(
             f"--clustered lists each member in a variable; allowed: at most {_MAX_CLUSTER_SIZE} --replicas."
         )
-    if other_flags["keeps_var"] and not has_claims:
+    if other_flags["var_flag"] and not has_claims:
         raise FlagError("--keep-var needs a volume. Add --storage SIZE.")
     name = name or default_name(description.package.name)
     try:

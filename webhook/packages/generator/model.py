@@ -57,8 +57,8 @@ class WorkloadOptions:
     """Whether the package keeps its hooks, even if we have others for it."""
     storage: str = ""
     """The size of each pod's volume, or "" for a Deployment without volumes."""
-    keeps_var: bool = False
-    """Whether that volume also has the service's folder var."""
+    var_flag: bool | None = None
+    """True for --keep-var, False for --no-keep-var, and None if the command has neither."""
     ready_command: str = ""
     source: str = ""
     """The path of a local build, quoted for a shell, or "" if the package was given by its identifier."""
@@ -85,6 +85,8 @@ class WorkloadOptions:
     """The content of the Secret in the manifest, or {} if the manifest has none."""
     variables: Mapping[str, str] = field(default_factory=dict)
     """The variables of the container, except for passwords."""
+    keeps_var: bool = False
+    """Whether the volume also has the service's folder var."""
     gateway_auth: str = ""
     shutdown_timeout: int | None = None
     """The seconds to stop that the package asks for, unless the running workload has its own time."""

@@ -16,14 +16,16 @@ from webhook.common.manifests.edit import edit_text, serialize_document
 from webhook.common.manifests.nodes import read_stream, value_of
 from webhook.common.names.keys import CONFIG_CHECKSUM, PREFIX
 from webhook.common.objects.raw import mapping
+from webhook.common.plans.catalog import MEMBERS_VARIABLE, SIZE_VARIABLE
 from webhook.common.runtime.errors import CommandError
 from webhook.common.text import list_names
-from webhook.packages.generator.existing import MEMBERS_VARIABLE, SIZE_VARIABLE, StoredWorkload
+from webhook.packages.generator.existing import StoredWorkload
 from webhook.packages.generator.manifest import is_printed_probe
 from webhook.packages.generator.model import WorkloadOptions, named_ports
 from webhook.packages.generator.mounts import HOOKS_FOLDER
 from webhook.packages.generator.passwords import running_reference
 from webhook.packages.generator.settings import LAST_CONFIG_FLAGS
+from webhook.packages.generator.var_folder import has_var_mount, var_mount
 from webhook.packages.generator.workload_fields import FieldPath, Fields, join_workload, split_workload
 from webhook.packages.images.building.system import HAB_ID, SERVICE_ID
 from webhook.packages.images.habitat.description import Description
@@ -146,6 +148,8 @@ def _command_fields(
         yield from ((*container, "readinessProbe", handler) for handler in _PROBE_HANDLERS)
     elif is_printed_probe(mapping(running.container, "readinessProbe")):
         yield (*container, "readinessProbe")
+    if has_var_mount(description, running):
+        yield (*container, "volumeMounts", var_mount(description)["mountPath"])
     yield from _password_fields(workload, running)
     if _changes_restricted(workload, live):
         yield from ((*_POD_SECURITY, name) for name in ("runAsNonRoot", "runAsUser", "runAsGroup", "seccompProfile"))

@@ -10,7 +10,7 @@ from webhook.common.plans.catalog import CLUSTER_PLANS, DATA_IN_VAR
 from webhook.common.runtime.errors import CommandError
 from webhook.packages.generator.existing import Existing, StoredWorkload
 from webhook.packages.generator.model import WorkloadOptions
-from webhook.packages.images.habitat.description import Description, uses_data_folder
+from webhook.packages.images.habitat.description import Description, names_data_folder
 
 
 def var_mount(description: Description) -> dict[str, str]:
@@ -23,18 +23,28 @@ def keeps_var(description: Description, workload: WorkloadOptions, existing: Exi
     if not workload.storage:
         return False
     if existing.workload:
-        return _keeps_var_of_running(var_mount(description), workload, existing.workload)
+        return _keeps_var_of_running(description, workload, existing.workload)
+    if workload.var_flag is not None:
+        return workload.var_flag
     is_absent = existing.is_new or existing.has_only_claims
     has_evidence = description.hooks is not None or description.plan_name in DATA_IN_VAR
     is_default = bool(workload.cluster or (is_absent and has_evidence))
-    return workload.keeps_var or (is_default and _may_store_in_var(description, workload))
+    return is_default and bool(_reason_to_keep(description, workload, existing))
 
 
-def _keeps_var_of_running(mount: dict[str, str], workload: WorkloadOptions, running: StoredWorkload) -> bool:
-    folder = mount["mountPath"]
-    if mount in sequence(running.container, "volumeMounts"):
-        return True
-    if not workload.keeps_var or outlives_pod(running.template, running.container, folder):
+def has_var_mount(description: Description, running: StoredWorkload) -> bool:
+    return var_mount(description) in sequence(running.container, "volumeMounts")
+
+
+def _keeps_var_of_running(description: Description, workload: WorkloadOptions, running: StoredWorkload) -> bool:
+    folder = var_folder(description.package.name)
+    if has_var_mount(description, running):
+        if workload.var_flag is False and description.plan_name in DATA_IN_VAR:
+            raise CommandError(
+                f"{workload.name} has its data in {folder}, so its pods would start empty. Remove --no-keep-var"
+            )
+        return workload.var_flag is not False
+    if not workload.var_flag or outlives_pod(running.template, running.container, folder):
         return False  # The mount would hide what the user's own volume has there.
     if volume := running.volume_at(folder):
         raise CommandError(
@@ -44,30 +54,43 @@ def _keeps_var_of_running(mount: dict[str, str], workload: WorkloadOptions, runn
     return True
 
 
-def _may_store_in_var(description: Description, workload: WorkloadOptions) -> bool:
-    if description.plan_name in DATA_IN_VAR:
-        return True
-    is_known = workload.plan or description.plan_name in CLUSTER_PLANS
-    return not (is_known or description.keeps_data or uses_data_folder(workload.config, description.package.name))
+def _reason_to_keep(description: Description, workload: WorkloadOptions, existing: Existing) -> str:
+    """Return why var may have data, as a clause, or "" if nothing suggests that."""
+    package = description.package
+    if folder := DATA_IN_VAR.get(description.plan_name):
+        return f"{package} keeps its data in {folder}"
+    if workload.plan or description.plan_name in CLUSTER_PLANS or names_data_folder(workload.config, package.name):
+        return ""
+    if not description.keeps_data:
+        return f"{package} is not seen to use its data folder"
+    if description.composes_data_path and not (existing.is_new or existing.workload):
+        return f"{workload.name} may be from version 0.7.0, which kept var for this package"
+    return ""
 
 
 def var_notes(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
-    """Yield a note if the volume may miss the data."""
+    """Yield a note if the mount is a guess, if it comes or goes, or if the volume may miss the data."""
+    if not workload.storage:
+        return
     running, service = existing.workload, description.package.name
-    folder = f"/hab/svc/{service}/{DATA_IN_VAR.get(description.plan_name, 'var')}"
-    if not workload.storage or outlives_pod(running.template, running.container, folder):
+    folder, known_folder = var_folder(service), DATA_IN_VAR.get(description.plan_name)
+    reason = _reason_to_keep(description, workload, existing)
+    if has_var_mount(description, running) and not workload.keeps_var:
+        yield f"the new pods start with an empty {folder}. Its files stay on the volume: --keep-var brings them back"
+    elif outlives_pod(running.template, running.container, f"/hab/svc/{service}/{known_folder or 'var'}"):
         return
-    if workload.keeps_var:
-        if running:
-            yield f"the new pods start with an empty {folder}: save what the running pods have there first"
+    elif workload.keeps_var and running:
+        yield f"the new pods start with an empty {folder}: save what the running pods have there first"
+    elif workload.keeps_var:
+        if not (workload.var_flag or known_folder):
+            yield (
+                f"{reason}, so the volume also keeps {folder}. If the service has no data there, add --no-keep-var: "
+                "an old pid file or lock can keep it from starting"
+            )
+    elif workload.var_flag is False and not known_folder:
         return
-    if description.plan_name in DATA_IN_VAR:
-        risk = f"{description.package} keeps its data in {folder}, which is not on the volume, and is lost with a pod"
-    elif _may_store_in_var(description, workload):
-        risk = f"{description.package} is not seen to use its data folder, and {folder} is not on the volume"
-    else:
-        return
-    if running:
-        yield f"{risk}: to keep that folder, save what the running pods have there, and add --keep-var"
-    else:
-        yield f"{risk}: to keep that folder, or if an earlier manifest has kept it, add --keep-var"
+    elif reason:
+        step = "save what the running pods have there, and" if running else "or if an earlier manifest has kept it,"
+        yield f"{reason}, and {folder} is not on the volume: to keep that folder, {step} add --keep-var"
+    elif existing.has_orphaned_claims and not (running or workload.plan or workload.is_known_cluster):
+        yield f"the claims of {workload.name} exist: if an earlier manifest has kept {folder} on them, add --keep-var"

@@ -146,6 +146,7 @@ def ring_pod(pod: Mapping[str, Any]) -> RingPod:
         owner=owner,
         gateway=Gateway(
             hostname=_hostname(metadata, spec),
+            hostname_override=_bounded_name(spec.get("hostnameOverride")),
             port=_port("http_port", injection, target),
             tls=any(str(word).startswith("--certs") for word in sequence(target, "args")),
             has_token=bool(token.get("value") or token.get("valueFrom")),

@@ -95,6 +95,8 @@ class Gateway:
 
     hostname: str = ""
     """The host name that the Supervisor reports. It is "" on the node's network, where pods share one name."""
+    hostname_override: str = ""
+    """The name that it reports instead, if its kubelet has the feature gate HostnameOverride."""
     port: int = HTTP_PORT
     tls: bool = False
     has_token: bool = False

@@ -315,7 +315,8 @@ def hostname_matches(pod: RingPod, hostname: str) -> bool:
     """
     if not hostname:
         return pod.key.present or not pod.gateway.hostname
-    return not pod.gateway.hostname or f"{hostname}.".startswith(f"{pod.gateway.hostname}.")
+    names = filter(None, (pod.gateway.hostname, pod.gateway.hostname_override))
+    return not pod.gateway.hostname or any(f"{hostname}.".startswith(f"{name}.") for name in names)
 
 
 def still_runs(

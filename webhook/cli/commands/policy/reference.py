@@ -9,6 +9,7 @@ from webhook.cli.group import Command
 from webhook.cli.output.formats import format_option
 from webhook.cli.output.policy_reference import markdown
 from webhook.common.manifests.json_stream import dump_json
+from webhook.common.runtime.terminal import echo_data
 from webhook.common.text import PROGRAM
 
 _EPILOG = f"""\b
@@ -22,4 +23,4 @@ Examples:
 @format_option("markdown", "schema", text="schema: a JSON Schema (draft 2020-12) for editors.")
 def reference(output: str) -> None:
     """Print the reference of the policy file, or its JSON Schema."""
-    click.echo(dump_json(schema()) if output == "schema" else markdown())
+    echo_data(dump_json(schema()) if output == "schema" else markdown())

@@ -16,6 +16,7 @@ from webhook.packages.images.habitat.reloading import BindUse
 
 DEFAULT_SHUTDOWN_SECONDS = 8
 _EXEC = re.compile(r"[ ;&)]exec ++(?:[0-9]?[<>]++&? *+\S++ *+){0,9}+[^ ;]")
+_COMPOSED_DATA_PATH = re.compile(r"""svc_path[ ~]*+\}*+["']?/data(?![\w.-])""")
 _TAG = re.compile(r"\{\{[^{}]*\}\}")
 _REFERENCE = re.compile(r"(?<![\w-])cfg((?:[./](?:[\w-]+|\[[^][]*\]))*)(?![\w-])")
 _SEGMENT = re.compile(r"""\["?([^]["]*)"?\]|([\w-]+)""")
@@ -77,6 +78,9 @@ class Description:
     outlives_run_hook: bool = False
     """Whether the run hook is seen to start the service as a child, which can outlive it after a signal."""
 
+    composes_data_path: bool = False
+    """Whether it names its data folder only as `data` below the path of the service, which 0.7.0 did not recognize."""
+
     @property
     def plan_name(self) -> str:
         """The origin and the name of the package, without a version."""
@@ -91,6 +95,8 @@ class Description:
         config, exports = parse_config(default_toml) if is_known else None, plan.entries("pkg_exports") or {}
         ports = find_ports(_exposed_ports(sequence(metadata, "exposes"), plan, exports), exports, config)
         hints = (metadata.get("is_a_service") is True, ports, default_toml.strip(), plan.has("pkg_svc_run"))
+        source = f"{plan.source}\n{default_toml}"
+        keeps_data = uses_data_folder(source, package.name)
         return cls(
             package,
             Release.read(metadata, package),
@@ -102,7 +108,8 @@ class Description:
             default_toml if is_known else None,
             plan.word("pkg_svc_user") or "",
             any(hints),
-            uses_data_folder(f"{plan.source}\n{default_toml}", package.name),
+            keeps_data,
+            composes_data_path=keeps_data and not names_data_folder(source, package.name),
             shutdown_timeout=shutdown_timeout(
                 plan.word("pkg_shutdown_timeout_sec") or "", has_signal=plan.has("pkg_shutdown_signal")
             ),
@@ -124,9 +131,17 @@ def starts_child(hook: str) -> bool:
 
 def uses_data_folder(text: str, service: str) -> bool:
     """Return whether a plan, a hook, or a template refers to the service's data folder outside of comments."""
-    # The script that `hab pkg build` writes for pkg_svc_run sets HOME to this folder for every service.
-    lines = (line for line in text.splitlines() if not line.lstrip().startswith(("#", "export HOME=")))
-    return any("svc_data_path" in line or f"/hab/svc/{service}/data" in line for line in lines)
+    return names_data_folder(text, service) or any(map(_COMPOSED_DATA_PATH.search, _effective_lines(text)))
+
+
+def names_data_folder(text: str, service: str) -> bool:
+    """Return whether a text refers to the data folder by the folder's own variable, or by its full path."""
+    return any("svc_data_path" in line or f"/hab/svc/{service}/data" in line for line in _effective_lines(text))
+
+
+def _effective_lines(text: str) -> Iterable[str]:
+    # The script that `hab pkg build` writes for pkg_svc_run sets HOME to the data folder for every service.
+    return (line for line in text.splitlines() if not line.lstrip().startswith(("#", "export HOME=")))
 
 
 def referenced_settings(templates: Iterable[str]) -> frozenset[tuple[str, ...]]:

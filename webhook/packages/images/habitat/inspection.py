@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 from webhook.packages.images.habitat.contents import PackageContents
 from webhook.packages.images.habitat.description import (
     Description,
+    names_data_folder,
     parse_config,
     referenced_settings,
     shutdown_timeout,
@@ -41,6 +42,8 @@ def describe_package(hart: Hart, ident: Ident, limit: SizeLimit) -> Description:
     exposed = [Port(number) for text in contents.ports if (number := port_number(text))]
     ports = find_ports(exposed, contents.entries("EXPORTS"), config)
     exported = {tuple(path.split(".")) for path in contents.entries("EXPORTS").values()}
+    source = "\n".join(contents.texts.values())
+    keeps_data = uses_data_folder(source, ident.name)
     return Description(
         package=ident.package,
         release=Release(ident.version, ident.release),
@@ -52,7 +55,8 @@ def describe_package(hart: Hart, ident: Ident, limit: SizeLimit) -> Description:
         default_toml=default_toml,
         user=contents.user,
         is_service=contents.is_service,
-        keeps_data=any(uses_data_folder(text, ident.name) for text in contents.texts.values()),
+        keeps_data=keeps_data,
+        composes_data_path=keeps_data and not names_data_folder(source, ident.name),
         hooks=frozenset(name.replace("_", "-") for name in contents.files.get("hooks", ())),
         loopback_lines=tuple(_loopback_lines(contents, ports)),
         used_settings=None if contents.oversized_templates else referenced_settings(contents.texts.values()) | exported,

@@ -1,0 +1,47 @@
+"""Warn about a probe of the user's that gives up before a pod with habitat.sh/wait-for-ring does."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from webhook.admission.warnings import Detector, ReviewedWorkload
+from webhook.common.findings.apply_warnings import ApplyWarning
+from webhook.common.names.keys import LAUNCH_SCRIPT
+from webhook.common.objects.raw import annotations_of, mapping, string
+from webhook.inject.ring_wait import MEMBERS_FILE, WAIT_SECONDS
+
+_START_SECONDS = 3
+"""After the wait, the Supervisor loads the service, runs its `init` hook, and starts it, in a second each."""
+
+_DEFAULTS = {"initialDelaySeconds": 0, "periodSeconds": 10, "failureThreshold": 3}
+
+
+def _check_probe(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
+    spec, record = reviewed.outcome.spec, reviewed.outcome.record
+    if spec is None or record is None or spec.options.wait_for_ring != "true":
+        return
+    if MEMBERS_FILE not in string(annotations_of(reviewed.injected), LAUNCH_SCRIPT):
+        return
+    name = "startupProbe" if reviewed.injected_container.get("startupProbe") else "livenessProbe"
+    probe = mapping(reviewed.injected_container, name)
+    if not probe or record.has_created(name) or _needs_only_supervisor(probe, spec.options.http_port):
+        return
+    delay, period, threshold = (_timing(probe, field) for field in _DEFAULTS)
+    needed = WAIT_SECONDS + _START_SECONDS
+    if delay + period * (threshold - 1) < needed:  # The first attempt can come right after the delay.
+        yield {"probe": name, "threshold": threshold + math.ceil(needed / period)}
+
+
+def _needs_only_supervisor(probe: Mapping[str, Any], gateway_port: int) -> bool:
+    action = mapping(probe, "httpGet") or mapping(probe, "tcpSocket")
+    return action.get("port") in (gateway_port, "hab-http") and not string(action, "path").endswith("/health")
+
+
+def _timing(probe: Mapping[str, Any], field: str) -> int:
+    value = probe.get(field)
+    return value if isinstance(value, int) and value > 0 else _DEFAULTS[field]
+
+
+WAIT_CHECKS: Mapping[ApplyWarning, Detector] = {ApplyWarning.PROBE_ENDS_WAIT: _check_probe}

@@ -1,0 +1,36 @@
+"""Declare the warnings that only the command line has, because they are about a file."""
+
+from __future__ import annotations
+
+from enum import Enum
+
+from webhook.common.findings.warning import WarningKind, WarningText
+
+
+class FileWarning(WarningKind, Enum):
+    """The kinds of warnings of `inject` that `kubectl apply` does not have."""
+
+    REFUSED_AT_APPLY = (
+        "RefusedAtApply",
+        "the webhook refuses {field}: {problem}",
+        "`kubectl apply` fails, so `--ignore` does not take this code.",
+    )
+    NOT_CHECKED = (
+        "NotChecked",
+        "these templates are not checked: the webhook checks and injects the pods when they are created",
+    )
+    UNKNOWN_TYPE = "UnknownType", "Kubernetes has no {kind} in apiVersion {version}: write {correction}"
+    OWNED_OBJECT = "OwnedObject", "it was created by {owner}, which replaces it: change the manifest of {owner} instead"
+    IMMUTABLE_OBJECT = (
+        "ImmutableObject",
+        "it exists, and its containers cannot change: use `kubectl replace --force` instead of `kubectl apply`",
+    )
+    COMMENTS_LOST = (
+        "CommentsLost",
+        "its comments are lost, because its formatting cannot be preserved",
+        "This warning does not fail `--strict`.",
+    )
+
+    def text(self, **values: object) -> WarningText:
+        """Return the whole text, because no API server limits its length."""
+        return WarningText.of(self, self.meaning.format(**values))
