@@ -48,9 +48,10 @@ def test_other_code_is_a_usage_error(code, message):
     assert (result.exit_code, message in result.stderr) == (2, True)
 
 
-@pytest.mark.parametrize("options", [{"topology": "ring"}, {"ring-key": "none"}], ids=["error", "policy"])
+@pytest.mark.parametrize("options", [{"topology": "ring"}, {"entrypoint": "custom"}], ids=["error", "policy"])
 def test_errors_and_refusals_stay(options):
     text = json.dumps(workload(annotations=SERVICE | {f"habitat.sh/{name}": value for name, value in options.items()}))
-    policy = ["--policy", str(EXAMPLES / "policies/regulated.yaml")] if "ring-key" in options else []
+    policy = ["--policy", str(EXAMPLES / "policies/regulated.yaml")] if "entrypoint" in options else []
     result = inject(text, *policy, *EVERYTHING)
+    assert ("gossip-is-encrypted" in result.stderr) == bool(policy)
     assert (result.exit_code, "cannot be injected" in result.stderr, result.stdout) == (1, True, "")

@@ -188,7 +188,7 @@ def pod(version: str = "v1", **metadata: Any) -> str:
 
 
 def misspelled(version: str, kind: str) -> tuple[str, str, int, str]:
-    warning = f"warning: Kubernetes has no {kind} in apiVersion {version}: write apps/v1 and Deployment\n"
+    warning = f"warning: UnknownType: Kubernetes has no {kind} in apiVersion {version}: write apps/v1 and Deployment\n"
     return json.dumps(workload(template(), kind, version)), "", 0, f"4 labels\n  {warning}"
 
 
@@ -201,7 +201,7 @@ MISSING_TEMPLATE_REPORT = """: error
   error: spec.template: the pod template is missing; add it, or remove the object (standard input, document 2)
 2 objects: 0 injected, 1 skipped, 1 with errors"""
 MISPLACED_REPORT = """4 labels
-  warning: habitat.sh/ring has no effect on the CronJob itself: move it to the pod template"""
+  warning: MisplacedAnnotation: habitat.sh/ring has no effect on the CronJob itself: move it to the pod template"""
 REPORTS = {
     "shared rings unknown": (
         SHARED_RING_MEMBER,
@@ -333,7 +333,7 @@ def test_inject_strict_fails_on_warnings(pod: dict[str, Any], exit_code: int) ->
     assert run("inject", "-", stdin=manifest).exit_code == 0
     strict = run("inject", "-", "--strict", stdin=manifest)
     assert (strict.exit_code, strict.stdout == "") == (exit_code, bool(exit_code))
-    assert ("error: habitat.sh/" in strict.stderr) == bool(exit_code)
+    assert ("error: UnknownAnnotation: habitat.sh/" in strict.stderr) == bool(exit_code)
 
 
 def test_workload_with_its_own_variables_gets_a_note_instead_of_the_marker_for_flux() -> None:

@@ -194,7 +194,7 @@ def test_lost_comments_cause_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
     )  # as for a layout that is not supported
     result = inject(DEPLOYMENT)
     assert "# " not in result.stdout
-    assert "warning: its comments are lost, because its formatting cannot be preserved\n" in result.stderr
+    assert "warning: CommentsLost: its comments are lost, because its formatting cannot be preserved\n" in result.stderr
 
 
 def test_policy_test_finds_its_cases_among_any_files(tmp_path: Path) -> None:
