@@ -12,7 +12,7 @@ DOCS = ROOT / "docs"
 _HEADING = re.compile(r"^#+ (.*)$", re.MULTILINE)
 _SECTION = re.compile(r"^#+ (?P<title>.+)\n(?P<text>(?:(?!#+ ).*\n)*)", re.MULTILINE)
 _CONSOLE_BLOCK = re.compile(r"^ *```console\n(?P<lines>.*?)^ *```", re.MULTILINE | re.DOTALL)
-_SAVED_FILE = re.compile(r"as `(?P<name>[\w./-]+\.yaml)`.*?\n```yaml\n(?P<text>.*?)^```", re.MULTILINE | re.DOTALL)
+_SAVED_FILE = re.compile(r"as `(?P<name>[\w./-]+\.(yaml|sh))`.*?\n```\2\n(?P<text>.*?)^```", re.MULTILINE | re.DOTALL)
 _INLINE_COMMAND = re.compile(r"`(?P<command>(?:kubectl|habitat-webhook) [^`]+)`")
 
 
@@ -41,16 +41,24 @@ def passage(page: str, anchor: str) -> str:
 
 def commands(page: str) -> dict[str, list[str]]:
     """Return the lines that start with `$ ` in console blocks, by heading. Headings without commands are omitted."""
-    by_heading = {}
-    for section in _SECTION.finditer((DOCS / page).read_text()):
-        blocks = "".join(block["lines"] for block in _CONSOLE_BLOCK.finditer(section["text"])).replace("\\\n", "")
-        if lines := [line.removeprefix("$ ") for line in map(str.lstrip, blocks.splitlines()) if line.startswith("$ ")]:
-            by_heading[section["title"]] = lines
-    return by_heading
+    sections = _SECTION.finditer((DOCS / page).read_text())
+    return {section["title"]: lines for section in sections if (lines := _commands_in(section["text"]))}
+
+
+def steps(page: str, heading: str) -> dict[int, list[str]]:
+    """Return the commands of each numbered step below a heading."""
+    [text] = (found["text"] for found in _SECTION.finditer((DOCS / page).read_text()) if found["title"] == heading)
+    _, *parts = re.split(r"^([0-9]+)\. ", text, flags=re.MULTILINE)
+    return {int(number): _commands_in(step) for number, step in zip(parts[::2], parts[1::2], strict=True)}
+
+
+def _commands_in(text: str) -> list[str]:
+    blocks = "".join(block["lines"] for block in _CONSOLE_BLOCK.finditer(text)).replace("\\\n", "")
+    return [line.removeprefix("$ ") for line in map(str.lstrip, blocks.splitlines()) if line.startswith("$ ")]
 
 
 def files(page: str) -> dict[str, str]:
-    """Return the text of each YAML file that the page tells its reader to save, by file name."""
+    """Return the text of each file that the page tells its reader to save, by file name."""
     return {match["name"]: match["text"] for match in _SAVED_FILE.finditer((DOCS / page).read_text())}
 
 
@@ -66,6 +74,6 @@ def log_prefix() -> re.Pattern[str]:
 
 
 def restore_command() -> str:
-    """Return the command that loads dump.sql into PostgreSQL, for a local `psql` that PGHOST points at the leader."""
-    (command,) = (line for line in commands("postgresql.md")["Restore a dump"] if "dump.sql" in line)
+    """Return the command that loads $backup into PostgreSQL, for a local `psql` that PGHOST points at the leader."""
+    (command,) = steps("backups.md", "Restore PostgreSQL")[3]
     return re.sub(r"kubectl .* -- psql -h /tmp", "psql", command)

@@ -14,7 +14,7 @@ from webhook.packages.images.oci import archive
 from webhook.packages.images.oci.image import Image
 
 NAME = "localhost/simulated-redis:test"
-PROGRAMS = ("redis-server", "redis-cli")
+PROGRAMS = ("redis-server", "redis-cli", "redis-check-rdb")
 PACKAGES = ("kubelet", "simulation", "supervisor")
 """The packages of the testbed that the Supervisor imports."""
 _INIT = '#!/bin/sh\nPYTHONPATH=/opt exec python3 -m testbed.simulation.container "$@"\n'

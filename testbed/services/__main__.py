@@ -89,6 +89,8 @@ from testbed.services.packages import (
     WEB,
     packages,
 )
+from testbed.services.procedures import data as data_procedures
+from testbed.services.procedures import keys as key_procedures
 from testbed.services.product import Product, tree_of
 from testbed.services.results import report, table
 from testbed.services.scenario import Options, Run, Scenario, matches
@@ -104,6 +106,7 @@ MODULES += (bind_restarts, bind_edits, saved_state, restores)
 MODULES += (peerless, releases)
 MODULES += (rejections, apiserver_outage, hardening, neighbors)
 MODULES += (readme, limits, permissions, repairs)
+MODULES += (data_procedures, key_procedures)
 SCENARIOS = [scenario for module in MODULES for scenario in module.SCENARIOS]
 ERRORS = (
     NodeError,

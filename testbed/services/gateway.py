@@ -9,6 +9,7 @@ import time
 
 from testbed.installation.chart import NAMESPACE
 from testbed.manual.page import commands
+from testbed.manual.reader import Reader
 from testbed.node.pods import secret
 from testbed.services import containers, replication
 from testbed.services.clients import REDIS_PASSWORD, ResponseError, client, http_get
@@ -200,7 +201,9 @@ def _procedures(run: Run) -> None:
     assert token, "`new` has not closed the gateway"
     if run.options.selects("gateway/rotation"):
         group.fill()
-        _follow(run, "rings.md", "Rotate a key")
+        reader = Reader(run.product.cluster, run.scratch / "rotation", {"shop": run.namespace, "deployment/web": ""})
+        for heading in ("Stop all pods of a ring", "Replace the master key"):
+            reader.follow("rings.md", heading)
         result = Result("gateway/rotation")
         result.require(all(_is_refused(pod, "/", token) for pod in group.pods()), "the old token still works")
         _judge_procedure(run, group, result)

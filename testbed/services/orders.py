@@ -4,29 +4,26 @@ from __future__ import annotations
 
 import functools
 import json
-import os
-import re
 import shutil
-import subprocess
-import sys
-from dataclasses import dataclass
 from pathlib import Path
 
 import urllib3
 
 from testbed import ROOT
 from testbed.installation.manifests import parse
-from testbed.manual.documented import EXAMPLE_REGISTRY
-from testbed.manual.page import commands
+from testbed.manual import backups
+from testbed.manual.reader import Reader
 from testbed.samples.harts import BUSYBOX, GLIBC, Origins
 from testbed.services.clients import ResponseError, client
 from testbed.services.evidence import GATEWAY_PORT
 from testbed.services.packages import HTTP_PORT, POSTGRESQL, RELEASE
+from testbed.services.procedures.setting import reader_for, restrict
 from testbed.services.results import Result
 from testbed.services.scenario import Run, Scenario
-from testbed.services.workload import WAIT_SECONDS, Workload, host_volumes, until
+from testbed.services.workload import REPLICAS, Workload, until
 
 EXAMPLE = Path("deploy/examples/orders")
+PAGE = "postgresql.md"
 PER_SECOND = 1
 REQUEST_SECONDS = 45
 """This is longer than the application retries."""
@@ -44,42 +41,16 @@ def build_package(results: Path, dependencies: Path) -> None:
     (results / "last_build.env").write_text(f"pkg_artifact={package.name}\n")
 
 
-@dataclass(frozen=True, slots=True)
-class _Checkout:
-    """The folder in which the manual's commands run, with the scenario's namespace and registry."""
-
-    run: Run
-
-    @property
-    def folder(self) -> Path:
-        return self.run.scratch / f"checkout-{self.run.namespace}"
-
-    def create(self) -> None:
-        (self.folder / EXAMPLE).mkdir(parents=True)
-        for manifest in (ROOT / EXAMPLE).glob("*.yaml"):
-            (self.folder / EXAMPLE / manifest.name).write_text(self._adapt(manifest.read_text()))
-        build_package(self.folder / "results", self.run.product.packages.folder)
-
-    def follow(self, heading: str, part: slice = slice(None)) -> str:
-        """Run the commands of a section in one shell, and return their output."""
-        product = self.run.product
-        lines = [line for line in commands("postgresql.md")[heading][part] if not line.startswith("hab pkg build ")]
-        path = f"{Path(sys.executable).parent}:{product.cluster.access.kubectl.parent}:{os.environ['PATH']}"
-        environment = os.environ | {"PATH": path, "PYTHONPATH": str(product.tree)}
-        environment |= {"KUBECONFIG": str(product.cluster.kubeconfig), "HAB_BLDR_URL": product.builder.url}
-        environment.pop("HAB_AUTH_TOKEN", None)
-        command = ["bash", "-eo", "pipefail", "-c", self._adapt("\n".join(lines))]
-        result = subprocess.run(
-            command, capture_output=True, text=True, cwd=self.folder, env=environment, timeout=2 * WAIT_SECONDS
-        )
-        assert result.returncode == 0, f'a command of "{heading}" failed\n{result.stdout}{result.stderr}'
-        return result.stdout
-
-    def _adapt(self, text: str) -> str:
-        registry = self.run.product.image(POSTGRESQL).partition("/core/")[0]
-        # Nodes would keep the image of an earlier run under the same tag.
-        text = text.replace(EXAMPLE_REGISTRY, registry).replace("orders:1.0.0", f"orders:{self.run.namespace}")
-        return re.sub(r"\bshop\b", self.run.namespace, text)
+def _create_checkout(run: Run) -> Reader:
+    """Return a reader whose folder has the example, and the results of its build."""
+    reader = reader_for(run)
+    reader.words["orders:1.0.0"] = f"orders:{run.namespace}"  # Nodes would keep an earlier image under the same tag.
+    reader.words["hab pkg build"] = "true"
+    (reader.folder / EXAMPLE).mkdir(parents=True)
+    for manifest in (ROOT / EXAMPLE).glob("*.yaml"):
+        (reader.folder / EXAMPLE / manifest.name).write_text(reader.adapt(manifest.read_text()))
+    build_package(reader.folder / "results", run.product.packages.folder)
+    return reader
 
 
 def _request(address: str, method: str, order: object = "") -> set[str]:
@@ -94,16 +65,9 @@ def _request(address: str, method: str, order: object = "") -> set[str]:
     return set(response.data.decode().split())
 
 
-def _provide_volumes(run: Run, name: str) -> Workload:
-    """Create the volumes of a group that the manual's commands will apply, and return that group."""
-    group = run.new(POSTGRESQL, "--topology=leader", "--storage=10Gi", f"--name={name}")
-    run.cleanup.enter_context(host_volumes(group, run.scratch, 0o777))
-    return group
-
-
-def _migrate(checkout: _Checkout, database: Workload) -> Result:
-    result = Result(f"{checkout.run.scenario.name}/migration")
-    checkout.follow("Run a migration")
+def _migrate(run: Run, reader: Reader, database: Workload) -> Result:
+    result = Result(f"{run.scenario.name}/migration")
+    reader.follow(PAGE, "Run a migration")
     query = "SELECT count(*) FROM information_schema.columns WHERE (table_name, column_name) = ('orders', 'note')"
     leader = f"service/{database.name}-leader"
     columns = database.kubectl("exec", leader, "--", "psql", "host=/tmp user=admin dbname=orders", "-Atc", query)
@@ -111,11 +75,11 @@ def _migrate(checkout: _Checkout, database: Workload) -> Result:
     return result
 
 
-def _switch_over(checkout: _Checkout, application: Workload, database: Workload) -> Result:
-    result = Result(f"{checkout.run.scenario.name}/switchover")
+def _switch_over(run: Run, reader: Reader, application: Workload, database: Workload) -> Result:
+    result = Result(f"{run.scenario.name}/switchover")
     address, former_leader = application.address(), database.leader()
     with client(functools.partial(_request, address, "POST"), PER_SECOND) as traffic:
-        result.require("first" in checkout.follow("Handle a failover").split(), "the manual's order is not listed")
+        result.require("first" in reader.follow(PAGE, "Handle a failover").split(), "the manual's order is not listed")
         wanted = traffic.sent + ORDERS_AFTER_SWITCHOVER
         until("more orders", lambda: traffic.sent >= wanted)
     result.traffic = traffic
@@ -136,39 +100,51 @@ def _switch_over(checkout: _Checkout, application: Workload, database: Workload)
     return result
 
 
-def _restore(checkout: _Checkout, application: Workload, *, binds: bool) -> Result:
-    result, address = Result(f"{checkout.run.scenario.name}/restore"), application.address()
+def _change_passwords(run: Run, reader: Reader, application: Workload) -> Result:
+    result = Result(f"{run.scenario.name}/passwords")
+    with client(functools.partial(_request, application.address(), "POST"), PER_SECOND) as result.traffic:
+        followers = reader.follow("passwords.md", "Change the password of PostgreSQL").split()[-1]
+        reader.follow("passwords.md", "Change the login of an application")
+    result.require(followers == "2", f"the leader has {followers} followers")
+    result.require_no_failed_request()
+    return result
+
+
+def _restore(run: Run, reader: Reader, application: Workload, *, binds: bool) -> Result:
+    result, address = Result(f"{run.scenario.name}/restore"), application.address()
     dumped = _request(address, "GET")
-    checkout.follow("Take a dump")
-    _request(address, "POST", "after-the-dump")
-    _provide_volumes(checkout.run, "restored")
-    steps_1_and_2, later_steps = slice(3), slice(3, None)
-    checkout.follow("Restore a dump", steps_1_and_2)
     if binds:
-        template = {"metadata": {"annotations": {"habitat.sh/bind": "database:postgresql15.restored"}}}
+        reader.follow(backups.PAGE, "Back up PostgreSQL")
+    else:
+        backups.back_up_nightly(reader, "postgresql15")
+    _request(address, "POST", "after-the-dump")
+    for _ in backups.damaged_copies(reader, "backup"):
+        backups.assert_refused(reader, "Restore PostgreSQL", 1)
+    counts = reader.follow(backups.PAGE, "Restore PostgreSQL", 1, 2, 3, 4).splitlines()
+    result.require(counts.count(str(len(dumped))) == REPLICAS, "a member lacks orders")
+    if binds:
+        template = {"metadata": {"annotations": {"habitat.sh/bind": "database:service/restored-leader"}}}
         application.kubectl("patch", application.reference, "-p", json.dumps({"spec": {"template": template}}))
-    checkout.follow("Restore a dump", later_steps)
+    reader.follow(backups.PAGE, "Restore PostgreSQL", 5, 6, 7)
     application.wait_for_rollout()
     _request(address, "POST", "after-the-restore")
     result.require(_request(address, "GET") == dumped | {"after-the-restore"}, "the orders differ from the dump")
-    until("status to report no error", lambda: checkout.run.status().returncode == 0, 90, 10)
     return result
 
 
 def _scenario(run: Run, *, binds: bool) -> None:
-    checkout = _Checkout(run)
-    checkout.create()
-    database = _provide_volumes(run, "postgresql15")
-    database.kubectl("label", "namespace", run.namespace, "pod-security.kubernetes.io/enforce=restricted")
+    reader, database = _create_checkout(run), run.new(POSTGRESQL, "--topology=leader", "--storage=10Gi")
+    restrict(reader)
     for heading in ("Create the group", "Create an account", "Connect with a Secret"):
-        checkout.follow(heading)
+        reader.follow(PAGE, heading)
     if binds:
-        checkout.follow("Bind to PostgreSQL")
+        reader.follow(PAGE, "Bind to PostgreSQL")
     application = Workload(run.product, run.namespace, list(parse((ROOT / EXAMPLE / "with-secret.yaml").read_text())))
     application.wait_for_rollout()
-    run.record(_migrate(checkout, database))
-    run.record(_switch_over(checkout, application, database))
-    run.record(_restore(checkout, application, binds=binds))
+    run.record(_migrate(run, reader, database))
+    run.record(_switch_over(run, reader, application, database))
+    run.record(_change_passwords(run, reader, application))
+    run.record(_restore(run, reader, application, binds=binds))
 
 
 SCENARIOS = [

@@ -56,8 +56,7 @@ def _readme(run: Run, builder: FakeDepot, tls: CertificateFiles, home: Path) -> 
     names = {"registry.example.com": f"{product.registry.host}/{run.namespace}", "shop": run.namespace}
     image, new = (
         [names.get(word, word) for word in shlex.split(line.partition("|")[0])[1:]]
-        for section in commands("leaders.md").values()
-        for line in section
+        for line in commands("leaders.md")["Run a group that keeps data"]
         if "core/redis" in line
     )
     began = time.time()

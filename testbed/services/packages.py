@@ -225,7 +225,8 @@ def _build(folder: Path, programs: Mapping[str, Path], version: str) -> None:
     _service(origins, REDIS, REDIS_PORT, _REDIS_RUN, redis)
     _service(origins, RECONFIGURING_REDIS, REDIS_PORT, _REDIS_RUN, redis | {"hooks/reconfigure": _RECONFIGURE})
     run = "exec redis-server {{pkg.svc_config_path}}/redis.config"
-    _service(origins, PUBLIC_REDIS, REDIS_PORT, run, {**relocated("redis-server", "redis-cli"), **plan_files("redis")})
+    public = {**relocated("redis-server", "redis-cli"), "bin/redis-check-rdb": "-> redis-server", **plan_files("redis")}
+    _service(origins, PUBLIC_REDIS, REDIS_PORT, run, public)
     postgresql = _postgresql_files(folder) | plan_files("postgresql")
     _service(origins, POSTGRESQL, POSTGRESQL_PORT, "exit 1", postgresql, EXPORTS=_POSTGRESQL_EXPORTS)
     page = {"config/index.html": "{{bind.database.first.cfg.superuser_password}}"}

@@ -155,8 +155,7 @@ def _move(run: Run) -> None:
     postgresql.prepare(workload)
     new, result = start(workload, 3), Result(run.scenario.name)
     shell(old, "pg_dumpall > old.sql")
-    for command in (*commands("postgresql.md")["Move to our hooks"], restore_command()):
-        shell(new, command)
+    shell(new, " && ".join(["backup=old.sql", *commands("postgresql.md")["Move to our hooks"], restore_command()]))
     old.workload.kubectl("delete", old.workload.reference)
     until("the old pod to end", lambda: not old.pods(), poll=POLL_SECONDS)
     new.keys = old.keys

@@ -176,3 +176,17 @@ def test_list_that_would_lock_the_controller_out_is_refused_and_each_missing_bin
         cure = finding.advice.split("`")[1].replace("deploy/chart", str(CHART))
         helm(*shlex.split(cure)[1:], kubeconfig=cluster.kubeconfig)
         check_roles(cluster, Severity.OK)
+
+
+def test_rollback_to_a_list_with_a_namespace_that_is_gone_works_as_documented(release):
+    cluster = release.cluster
+    upgrade = partial(helm, "upgrade", "--install", RELEASE, str(CHART), *HELM_FLAGS, kubeconfig=cluster.kubeconfig)
+    cluster.kubectl("create", "namespace", "payments")
+    upgrade("--set=watchNamespaces={default,payments},image.tag=good")
+    upgrade("--set=watchNamespaces={default},image.tag=bad")
+    cluster.kubectl("delete", "namespace", "payments")
+    with pytest.raises(HelmError, match='namespaces "payments" not found'):
+        run(cluster, "upgrade-uninstall.md", "Roll back", revision=1)
+    run(cluster, "upgrade-uninstall.md", "Roll back when a namespace is gone", revision=1)
+    assert cluster.kubectl("get", "deployments", "-n", NAMESPACE, "-o", "wide").count(":good") == 2
+    check_roles(cluster, Severity.OK)

@@ -23,7 +23,7 @@ COMMANDS = commands("runbook.md")
 PAGES = (
     *("runbook.md", "quick-start.md", "install.md", "upgrade-uninstall.md"),
     *("rings.md", "leaders.md", "move-from-vms-or-compose.md"),
-    *("../README.md", "what-is-injected.md", "configuration.md", "security.md"),
+    *("../README.md", "what-is-injected.md", "configuration.md", "security.md", "passwords.md"),
 )
 DOCUMENTED_COMMANDS = {
     line: None

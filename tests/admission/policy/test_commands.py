@@ -110,7 +110,8 @@ def test_explain_does_not_refuse_a_ring_that_the_installation_may_share(file: Pa
     )
     assert result.exit_code == 0
     assert (
-        "warning: RingMustBeShared: habitat.sh/ring: the webhook refuses a.b unless the Helm value rings.shared lists it" in result.stdout
+        "RingMustBeShared: habitat.sh/ring: the webhook refuses a.b unless the Helm value rings.shared lists it"
+        in result.stdout
     )
 
 

@@ -15,6 +15,7 @@ RING = Ring("shop", "pr-1")
 SERVICE, KEY = "services/habitat-ring-pr-1", "secrets/habitat-ring-pr-1-key"
 CLAIM = "persistentvolumeclaims/data-db-0"
 COPY = {"namespace": "shop", "pod": "db-0", "uid": "u", "claim": "data-db-0"}
+EARLIER, LATER = 1_800_000_000, 1_800_000_060
 
 
 def with_record(text: str) -> dict[str, Any]:
@@ -48,9 +49,9 @@ def test_prune_deletes_the_secrets_and_then_the_service(api: FakeApiServer) -> N
     [
         ({"shop/pods": [{}]}, "it has pods", 0),
         ({"v1/pods": [{}]}, "it has pods in other namespaces", 0),
-        (record("inSync", [COPY]) | {CLAIM: {}}, "still exist: shop/data-db-0", 0),
-        (record("behind", [COPY]) | {CLAIM: {}}, "still exist: shop/data-db-0", 0),
-        (record("leader", COPY) | {CLAIM: {}}, "still exist: shop/data-db-0", 0),
+        (record("inSync", [COPY]) | {CLAIM: {}}, "of the data on shop/data-db-0", 0),
+        (record("behind", [COPY]) | {CLAIM: {}}, "of the data on shop/data-db-0", 0),
+        (record("leader", COPY) | {CLAIM: {}}, "of the data on shop/data-db-0", 0),
         (with_record('{"format": 2}'), "cannot read its record of who has the data", 0),
         (record("inSync", [COPY]) | {CLAIM: 403}, "403 Forbidden: sorry", 1),
         ({"v1/pods": 403}, "403 Forbidden: sorry", 1),
@@ -78,3 +79,21 @@ def test_prune_also_looks_for_pods_with_discovery_dns(api: FakeApiServer) -> Non
 def test_prune_needs_only_its_namespace_for_a_ring_that_is_not_shared(api: FakeApiServer) -> None:
     api["v1/pods"] = 403
     assert api.run("ring", "prune", "--shared-rings=").stdout.count("deleted") == 2
+
+
+@pytest.mark.parametrize(
+    ("other", "leader", "is_pruned"),
+    [
+        (Ring("shop", "new"), COPY | {"since": LATER}, True),
+        (Ring("shop", "new"), COPY | {"since": EARLIER}, False),
+        (Ring("shop", "new"), COPY | {"since": LATER, "claim": "data-db-1"}, False),
+        (Ring("elsewhere", "new"), COPY | {"since": LATER}, False),
+    ],
+    ids=["taken over", "only inherited", "another claim", "another team"],
+)
+def test_claim_that_another_ring_has_taken_over_keeps_no_ring(api, other, leader, is_pruned):
+    api.update(record("leader", COPY | {"since": EARLIER}) | {CLAIM: {}})
+    text = json.dumps({"format": 1, "groups": {"db.default": {"leader": leader}}})
+    successor = service.with_annotation(service.desired_service(other), service.LEADER_RECORDS, text)
+    api.put("services", f"{other.namespace}/{other.service}", successor)
+    assert ("deleted Service shop/habitat-ring-pr-1" in api.run("ring", "prune", "-A", "pr-1").stdout) == is_pruned

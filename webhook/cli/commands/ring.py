@@ -84,9 +84,8 @@ def graph(name: str, output: str, **options: Any) -> None:
 def prune(name: str, *, dry_run: bool, **options: Any) -> None:
     """Delete the Services and Secrets of rings without pods.
 
-    A ring stays while it has a pod, while any pod uses one of its Secrets, or while a PersistentVolumeClaim exists that
-    its record of who has the data names. If the ring gets pods again, the controller creates its Service and Secrets
-    again.
+    A ring stays while it has a pod, while any pod uses one of its Secrets, or while it has the latest record of the
+    data on a PersistentVolumeClaim. If the ring gets pods again, the controller creates its Service and Secrets again.
 
     RING is the name of a ring, or name.namespace. Without it, all rings of the namespace are examined. The command
     looks for their pods in all namespaces, unless --shared-rings is given and does not list the ring.

@@ -6,7 +6,7 @@ The controller cannot do this. It may not delete Secrets, and it keeps the Servi
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
@@ -15,7 +15,7 @@ from typing import Any
 from webhook.common.kube.client import Client
 from webhook.common.kube.errors import ApiError, none_on_status
 from webhook.common.kube.paths import path_to
-from webhook.common.names.rings import Ring, is_shared
+from webhook.common.names.rings import Ring, is_shared, rings_shared_with
 from webhook.common.objects.raw import annotations_of, mapping
 from webhook.common.objects.secrets import secret_names
 from webhook.common.text import join_names
@@ -26,6 +26,9 @@ from webhook.rings.core import service
 from webhook.rings.leaders import record
 
 _UNFINISHED = "status.phase!=Succeeded,status.phase!=Failed"
+
+_Claim = tuple[str, str]
+"""The namespace and the name of a PersistentVolumeClaim."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -108,11 +111,38 @@ def _obstacles(client: Client, ring: Ring, objects: list[RingObject], scope: Sco
     text = annotations_of(none_on_status(lambda: client.get(path), 404) or {}).get(service.LEADER_RECORDS, "")
     if not record.is_readable(text):
         yield "this version cannot read its record of who has the data"
-    groups = record.from_text(text).values()
-    copies = (copy for group in groups for copy in (group.leader, *group.in_sync, *group.behind) if copy)
-    claims = sorted({(copy.namespace, copy.claim) for copy in copies if copy.claim})
-    if existing := ["/".join(claim) for claim in claims if _claim_exists(client, *claim)]:
-        yield f"it records who has the data, and claims of that data still exist: {join_names(existing)}"
+    recorded = {claim: time for claim, time in _recorded_claims(text).items() if _claim_exists(client, *claim)}
+    taken_over = set(_claims_with_later_record(client, ring, recorded, scope)) if recorded else set()
+    if claims := ["/".join(claim) for claim in sorted(recorded.keys() - taken_over)]:
+        yield (
+            "until its leader groups have started in another ring, they need its record of the data on "
+            f"{join_names(claims)}"
+        )
+
+
+def _recorded_claims(text: str) -> dict[_Claim, float]:
+    """Return the claims that a ring's records name, each with the time when its group got its last leader."""
+    groups = sorted(record.from_text(text).values(), key=lambda group: group.led_since)
+    copies = ((copy, group) for group in groups for copy in (group.leader, *group.in_sync, *group.behind) if copy)
+    return {(copy.namespace, copy.claim): group.led_since for copy, group in copies if copy.claim}
+
+
+def _claims_with_later_record(
+    client: Client, ring: Ring, recorded: Mapping[_Claim, float], scope: Scope
+) -> Iterator[_Claim]:
+    """Yield the claims whose group has had a leader in another ring since. An inherited record is no later."""
+    path = collection_path("/api/v1", "services", scope.namespace)
+    for raw in list_objects(client, path, "=".join(service.MANAGED_BY), metadata_only=True):
+        other = service.ring_of(raw)
+        if other is None or other == ring:
+            continue
+        for claim, time in _recorded_claims(annotations_of(raw).get(service.LEADER_RECORDS, "")).items():
+            namespace, _ = claim
+            may_join = other.namespace == namespace or str(other) in rings_shared_with(
+                scope.shared_rings or (), namespace
+            )
+            if may_join and claim in recorded and time > recorded[claim]:
+                yield claim
 
 
 def _has_pods(client: Client, namespace: str, label: str) -> bool:

@@ -128,7 +128,7 @@ def test_move_from_the_public_plan_closes_its_role_as_the_manual_says(single: Me
     single.run("CREATE ROLE replication REPLICATION LOGIN PASSWORD 'replication'", "GRANT ALL ON rows TO replication")
     single.shell(f"pg_dumpall > {single.data}/old.sql")
     single.run("DROP TABLE rows", "DROP ROLE replication")
-    (edit,) = (line for line in commands("postgresql.md")["Move to our hooks"] if "dump.sql" in line)
+    edit = " && ".join(["backup=old.sql", *commands("postgresql.md")["Move to our hooks"]])
     single.shell(f"cd {single.data} && {edit} && {restore_command()}")
     assert_rows([single], "first")
     with pytest.raises(psycopg.OperationalError, match="authentication failed"):
@@ -155,7 +155,7 @@ def test_dump_of_another_group_is_restored_as_the_manual_says(empty_members: lis
     populate([a, b])
     a.run("DROP TABLE rows")
     source.shell(f"pg_dumpall > {a.data}/dump.sql && pg_dumpall --clean > {a.data}/clean.sql")
-    a.shell(f"cd {a.data} && {restore_command()}")
+    a.shell(f"cd {a.data} && backup=dump.sql && {restore_command()}")
     assert_rows([a, b], "first")
     a.run("CREATE TABLE orders ()", user="shop", password="md5 in version 13", dbname="shop")
 
