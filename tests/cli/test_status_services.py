@@ -90,6 +90,7 @@ OTHER_NOTES = other_notes(
     "DataNotOnClaim",
     "DataInVar",
     "ClusterPlanFails",
+    "MemberCountDiffers",
     "UnknownOwner",
     "SharedGroup",
     "NoDisruptionBudget",
@@ -423,3 +424,13 @@ def test_cluster_needs_a_fit_service_and_a_budget(response: Any, fault: str, api
 def test_public_plan_in_a_shape_that_fails_is_named(count: int, codes: set[str], api: FakeApiServer) -> None:
     brokers = pods(count, service="rabbitmq", package="core/rabbitmq", data_claim="data")
     assert set(findings(api, None, pods=brokers)) == codes
+
+
+@pytest.mark.parametrize(("count", "ending"), [(1, "has no majority"), (2, "3 members"), (3, ""), (5, "3 members")])
+def test_number_of_pods_that_differs_from_the_members_is_named(count, ending, api):
+    members = pods(count, resolve_members="true")
+    for pod in members:
+        pod["metadata"]["ownerReferences"][0]["kind"] = "StatefulSet"
+        pod["spec"]["containers"][0]["env"].append({"name": "CLUSTER_SIZE", "value": "3"})
+    message = findings(api, GroupSummary(), pods=members).get("MemberCountDiffers", {"message": ""})["message"]
+    assert (message.endswith(ending), f" has {count} pod" in message) == (True, bool(ending))

@@ -83,6 +83,8 @@ def run_new(line: str) -> Result:
         builder.publish("core/redis/8.2.1/20261102120000", "pkg_exposes=(port)", REDIS_DEFAULTS, (6379,))
         builder.publish("core/postgresql15/15.8/20261102120000", "pkg_exposes=(port)", "port = 5432", (5432,))
         builder.publish("core/etcd/3.4.0/20261102120000", "pkg_exposes=(port)", "port = 2379", (2379,))
+        builder.publish("core/consul/1.10.4/20261102120000", "pkg_exposes=(port)", "port = 8500", (8500,))
+        builder.publish("core/rabbitmq/3.11.11/20261102120000", "pkg_exposes=(port)", "port = 5672", (5672,))
         builder.publish("acme/web/1.0.0/20261102120000", WEB_PLAN, "port = 8080\nworkers = 2", (8080,))
         result = run(*words[:end], "--offline", HAB_BLDR_URL=builder.url)
     assert result.exit_code == 0, result.stderr
@@ -178,7 +180,7 @@ def test_redis_group_replicates_and_refuses_writes_when_cut_off(name: str) -> No
     config = tomllib.loads(annotations["habitat.sh/config"])
     assert config["min-slaves-to-write"] == 1
     assert config.get("protected-mode") == "no" or "habitat.sh/config-secret" in annotations
-    plan = find_plan("core", "redis")
+    plan = find_plan("core/redis")
     assert plan is not None
     assert container["readinessProbe"]["exec"]["command"][-1] in (READY_COMMAND, plan.leader.ready_command)
 

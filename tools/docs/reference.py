@@ -15,7 +15,7 @@ from pathlib import Path
 
 import click
 
-from tools.docs import injected_pod, metrics_page, pythons
+from tools.docs import injected_pod, metrics_page, plans_table, pythons
 from webhook.admission.policy.schema import schema
 from webhook.cli.main import cli
 from webhook.cli.output import policy_reference
@@ -251,6 +251,8 @@ def expected_texts() -> dict[Path, str]:
     texts = {REFERENCE / name: _with_relative_links(text) for name, text in pages.items()}
     injected = DOCS / "what-is-injected.md"
     texts[injected] = injected_pod.with_pod(injected.read_text(), (ROOT / "README.md").read_text())
+    packages = DOCS / "image-from-a-package.md"
+    texts[packages] = plans_table.with_table(packages.read_text())
     texts |= pythons.expected_texts(ROOT)
     return texts | {ROOT / "deploy" / "policy.schema.json": dump_json(schema()) + "\n"}
 

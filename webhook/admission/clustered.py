@@ -12,7 +12,8 @@ from webhook.common.findings.apply_warnings import ApplyWarning
 from webhook.common.names.keys import PREFIX
 from webhook.common.objects.raw import annotations_of, mapping, objects, string
 from webhook.common.objects.volumes import outlives_pod
-from webhook.common.plans.catalog import CLUSTER_PLANS, DATA_IN_VAR, MEMBERS_VARIABLE, ClusterPlan
+from webhook.common.plans.members import MEMBERS_VARIABLE, cluster_size
+from webhook.common.plans.model import Cluster
 from webhook.inject.annotations.consistency import config_variable
 from webhook.inject.member_dns import searches_of
 from webhook.inject.record import InjectionRecord
@@ -25,6 +26,8 @@ class Clustering:
 
     members_service: str = ""
     """The Service on which habitat.sh/resolve-members depends, or "" without that option."""
+    size: int = 0
+    """The number of members that the pod's variables list, or 0 if they list none."""
     defect: str = ""
     """What is known to go wrong in several pods like this one, as a clause."""
     lost_folder: str = ""
@@ -35,24 +38,26 @@ def read_clustering(
     pod: Mapping[str, Any], container: Mapping[str, Any], injection: InjectionRecord, protection: Protection
 ) -> Clustering:
     """Return the facts about an injected pod, whose Supervisor runs in `container`."""
-    spec, package = mapping(pod, "spec"), protection.package
+    spec = mapping(pod, "spec")
     subdomain = string(spec, "subdomain")
     has_option = "searches" in injection.added or annotations_of(pod).get(PREFIX + "resolve-members") == "true"
     members_service = subdomain if has_option else ""
-    is_known = package in CLUSTER_PLANS or package in DATA_IN_VAR
-    if not is_known or protection.has_own_hooks or protection.stateless:
-        return Clustering(members_service)
+    size, plan = cluster_size(container) if has_option else 0, protection.plan
+    if not (plan.cluster or plan.data_in_var) or protection.has_own_hooks or protection.stateless:
+        return Clustering(members_service, size)
 
-    folder = f"/hab/svc/{package.partition('/')[2]}/{DATA_IN_VAR.get(package, 'data')}"
-    has_volume = outlives_pod(pod, container, folder) or _has_moved_data(pod, container, package)
+    service = protection.package.partition("/")[2]
+    folder = f"/hab/svc/{service}/{plan.data_in_var or 'data'}"
+    moved_to = _variables(container).get(plan.data_variable) if plan.data_variable else None
+    has_volume = any(outlives_pod(pod, container, path) for path in (folder, moved_to) if path)
     has_names = any(str(domain).startswith(f"{subdomain}.") for domain in searches_of(spec))
-    plan = CLUSTER_PLANS.get(package)
-    has_our_shape = has_names and not protection.elects_leader
-    can_cluster = has_volume and (has_our_shape or (plan and _may_name_members_itself(spec, container, plan)))
+    cluster, has_our_shape = plan.cluster or Cluster(), has_names and not protection.elects_leader
+    can_cluster = has_volume and (has_our_shape or _may_name_members_itself(spec, container, service, cluster))
     return Clustering(
         members_service,
-        defect=plan.defect if plan and not can_cluster else "",
-        lost_folder=folder if package in DATA_IN_VAR and not has_volume else "",
+        size,
+        defect="" if can_cluster else cluster.defect,
+        lost_folder=folder if plan.data_in_var and not has_volume else "",
     )
 
 
@@ -60,23 +65,18 @@ def _variables(container: Mapping[str, Any]) -> dict[str, str]:
     return {string(variable, "name"): string(variable, "value") for variable in objects(container, "env")}
 
 
-def _has_moved_data(pod: Mapping[str, Any], container: Mapping[str, Any], package: str) -> bool:
-    """Return whether the service's own variable, which its plan does not set, puts its data on a volume."""
-    plan = CLUSTER_PLANS.get(package)
-    folder = _variables(container).get(plan.data_variable) if plan and plan.data_variable else None
-    return bool(folder and outlives_pod(pod, container, folder))
-
-
-def _may_name_members_itself(spec: Mapping[str, Any], container: Mapping[str, Any], plan: ClusterPlan) -> bool:
+def _may_name_members_itself(
+    spec: Mapping[str, Any], container: Mapping[str, Any], service: str, cluster: Cluster
+) -> bool:
     """Return whether a pod may give its members lasting addresses in another way than `new --clustered` does."""
-    service, variables = plan.package.partition("/")[2], _variables(container)
+    variables = _variables(container)
     members, config = variables.get(MEMBERS_VARIABLE), variables.get(config_variable(service))
     if members and "." not in members:
         return False  # These are the short names, which need habitat.sh/resolve-members.
-    if spec.get("hostNetwork") or container.get("envFrom") or not variables.keys().isdisjoint(plan.member_variables):
+    if spec.get("hostNetwork") or container.get("envFrom") or not variables.keys().isdisjoint(cluster.member_variables):
         return True
     has_unseen_config = config == "" or any(path.startswith("/hab/user") for path in mounts_by_path(container))
-    return any(has_unseen_config or name in (config or "") for name in plan.member_settings)
+    return any(has_unseen_config or name in (config or "") for name in cluster.member_settings)
 
 
 def clustering_of(reviewed: ReviewedWorkload) -> Clustering:
@@ -92,7 +92,7 @@ def _has_fixed_members(reviewed: ReviewedWorkload) -> bool:
     spec = reviewed.outcome.spec
     if spec is None or spec.options.resolve_members != "true" or reviewed.workload.kind != "StatefulSet":
         return False
-    is_known = reviewed.protection is not None and reviewed.protection.package in CLUSTER_PLANS
+    is_known = reviewed.protection is not None and reviewed.protection.plan.cluster is not None
     return is_known or MEMBERS_VARIABLE in _variables(reviewed.container)
 
 

@@ -15,7 +15,8 @@ from webhook.common.names.keys import CHECKS_REPLICATION, PREFIX
 from webhook.common.objects.image_reference import ImageReference
 from webhook.common.objects.raw import annotations_of, containers_of, mapping, sequence, string
 from webhook.common.objects.volumes import data_folder, is_persistent, mount_containing
-from webhook.common.plans.catalog import Plan, find_plan
+from webhook.common.plans.catalog import find_plan
+from webhook.common.plans.model import Plan
 from webhook.inject.record import InjectionRecord
 
 _OWN_HOOKS_FLAG = "--config-from"
@@ -63,7 +64,7 @@ class Protection:
 
     package: str
     """The origin and the name of the package, as far as the pod shows them."""
-    plan: Plan | None
+    plan: Plan
     has_own_hooks: bool
     """Whether the Supervisor takes the hooks from a folder instead of the package."""
 
@@ -76,7 +77,7 @@ class Protection:
     def keeps_data(self) -> bool:
         """Whether there is evidence of data: a volume for it, a check of replication, or a known package."""
         checks_replication = self.elects_leader and self.replication() is ReplicationCheck.CHECKED
-        return not self.stateless and (self.has_data_volume or checks_replication or self.plan is not None)
+        return not self.stateless and (self.has_data_volume or checks_replication or self.plan.is_database)
 
     @property
     def needs_volume(self) -> bool:
@@ -85,7 +86,7 @@ class Protection:
 
     def replication(self, *, has_health_hook: bool | None = None) -> ReplicationCheck:
         """Return what Ready says about a follower. `has_health_hook` is None if the package's hooks are not known."""
-        if self.plan and self.plan.defect and not self.has_own_hooks:
+        if self.plan.defect and not self.has_own_hooks:
             return ReplicationCheck.BROKEN
         asks_missing_hook = self.readiness is ReadinessSource.HEALTH_HOOK and has_health_hook is False
         if self.vouched is False or self.readiness is ReadinessSource.NOTHING or asks_missing_hook:
@@ -117,7 +118,7 @@ def read_protection(pod: Mapping[str, Any], injection: InjectionRecord) -> Prote
         has_data_volume=has_data_volume,
         has_persistent_data=has_data_volume and is_persistent(pod, mount),
         package=f"{origin}/{service}" if origin else service,
-        plan=find_plan(origin, service, version),
+        plan=find_plan(f"{origin}/{service}", version),
         has_own_hooks=any(_OWN_HOOKS_FLAG in word for word in words),
     )
 

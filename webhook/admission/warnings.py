@@ -20,7 +20,6 @@ from webhook.common.names.keys import PREFIX, WRITTEN
 from webhook.common.objects.image_reference import ImageReference, release_number
 from webhook.common.objects.owners import KINDS_WITH_REPLICA_SETS
 from webhook.common.objects.raw import annotations_of, containers_of, mapping, sequence
-from webhook.common.plans.catalog import RUN_HOOKS_WITHOUT_EXEC
 from webhook.common.text import closest_match
 from webhook.inject import Outcome
 from webhook.inject.annotations.container import OWN_KEY_FLAGS, OWN_KEY_VARIABLES
@@ -293,7 +292,7 @@ def _check_grace_period(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
 def _check_run_hook(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
     """Find a public plan that needs the injected preStop script. The launcher waits only for the run hook's shell."""
     protection = reviewed.protection
-    if protection and protection.package in RUN_HOOKS_WITHOUT_EXEC and not protection.has_own_hooks:
+    if protection and protection.plan.run_hook_lacks_exec and not protection.has_own_hooks:
         hook = mapping(mapping(reviewed.injected_container, "lifecycle"), "preStop")
         if not any("hab svc" in str(word) for word in sequence(mapping(hook, "exec"), "command")):
             yield {"package": protection.package}

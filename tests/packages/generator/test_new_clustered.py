@@ -9,10 +9,11 @@ import pytest
 from testbed.processes.command_line import inject, parse_yaml_stream, run
 from testbed.samples.harts import SERVICE
 from tests.packages.generator.test_new_existing import Printed, api, secret
+from webhook.common.plans.catalog import PLANS
 
 __all__ = ["api"]
 
-KNOWN = ("core/etcd", "core/consul", "core/rabbitmq")
+KNOWN = [f"{plan.origin}/{plan.names[0]}" for plan in PLANS if plan.cluster]
 DATA, VAR, COMPOSED = "{{pkg.svc_data_path}}", "{{pkg.svc_var_path}}", "{{pkg.svc_path}}/data"
 
 
@@ -36,7 +37,7 @@ def keeps_var(printed):
     return any(mount.get("subPath") == "var" for mount in printed.container.get("volumeMounts", ()))
 
 
-@pytest.mark.parametrize("options", [(), ("--restricted",), ("--replicas=5", "--secret=mine")])
+@pytest.mark.parametrize("options", [("--restricted",), ("--replicas=5", "--secret=mine")])
 @pytest.mark.parametrize("package", [*KNOWN, "acme/ledger"])
 def test_cluster_is_injected_without_a_warning_and_stays_the_same(package, options, new, api):
     first = new(package, "--clustered", *options).apply(api)
@@ -80,10 +81,12 @@ def test_options_that_do_not_fit_are_refused(options, new):
 def test_etcd_names_its_members_with_the_scheme_and_the_port_of_its_settings(new):
     printed = new("core/etcd", "--clustered", "--name=db", "--replicas=2")
     script = printed.objects["ConfigMap"]["data"]["members.env"]
-    script += "echo $ETCD_INITIAL_CLUSTER $ETCD_INITIAL_ADVERTISE_PEER_URLS"
+    script += "echo $ETCD_INITIAL_CLUSTER $ETCD_INITIAL_ADVERTISE_PEER_URLS $ETCD_INITIAL_CLUSTER_TOKEN"
     env = variables(printed) | {"ETCD_NAME": "db-1", "ETCD_LISTEN_PEER_URLS": "http://10.0.0.1:99"}
+    assert printed.container["env"][2]["valueFrom"]["fieldRef"]["fieldPath"] == "metadata.namespace"
+    env |= {printed.container["env"][2]["name"]: "shop", "ETCD_INITIAL_CLUSTER_TOKEN": "token"}
     output = subprocess.check_output(["/bin/sh", "-c", script], env=env, text=True)
-    assert output == "db-0=http://db-0:99,db-1=http://db-1:99 http://db-1:99\n"
+    assert output == "db-0=http://db-0:99,db-1=http://db-1:99 http://db-1:99 token-shop\n"
 
 
 def test_rabbitmq_gets_a_cookie_and_a_password_behind_a_closed_gateway(new):

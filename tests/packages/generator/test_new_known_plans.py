@@ -99,17 +99,18 @@ def test_plan_applies_to_its_versions_and_sets_tables(builder: FakeBuilder, monk
         names = ["mysql"]
         min_version = 5
         max_version = 5
+        is_database = true
         [leader]
         annotations = {"habitat.sh/checks-replication" = "true"}
         settings = [{path = "replication.mode", value = "sync", reason = "it waits"}]
         passwords = [{key = "root", settings = ["users.root"]}]
     """
-    monkeypatch.setattr(catalog, "PLANS", [catalog.parse_plan(text)])
+    monkeypatch.setattr(catalog, "PLANS", [catalog.parse_plan(text, "mysql.toml")])
     workload, secret, *_ = generate(builder, "acme/mysql", "--topology=leader", "--config", "[replication]\nlag = 1")
     assert tomllib.loads(pod(workload)[0]["habitat.sh/config"]) == {"replication": {"lag": 1, "mode": "sync"}}
     assert tomllib.loads(secret["stringData"]["user.toml"]) == {"users": {"root": secret["stringData"]["root"]}}
     assert "can lose all data" not in run_new(builder, "acme/mysql", "--topology=leader").output
-    assert [bool(catalog.find_plan("acme", "mysql", version)) for version in ("4.9", "5.7", "10")] == [
+    assert [catalog.find_plan("acme/mysql", version).is_database for version in ("4.9", "5.7", "10")] == [
         False,
         True,
         False,
@@ -228,7 +229,7 @@ def test_postgresql_settings_follow_the_size_and_the_flags(
 
 @pytest.mark.parametrize("name", ["postgresql", "postgresql13", "postgresql17", "postgresql-with-ext15"])
 def test_every_public_plan_of_postgresql_has_the_defect(name: str) -> None:
-    assert "never promotes" in catalog.find_plan("core", name, "latest").defect
+    assert "never promotes" in catalog.find_plan(f"core/{name}", "latest").defect
 
 
 @pytest.mark.parametrize(

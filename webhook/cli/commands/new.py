@@ -159,6 +159,13 @@ Exit status:
     metavar="NAME",
     help="Use your own Secret, and print none. It needs the key user.toml, or the key that a note names.",
 )
+@click.option(
+    "--recommended",
+    "is_recommended",
+    is_flag=True,
+    help="Add the settings for etcd, Consul, and RabbitMQ that could disturb a running workload, such as compaction or "
+    "a login.  [default: if the workload is known to be new, or has them]",
+)
 @click.option("--package-hooks", is_flag=True, help="Keep the package's own hooks in a PostgreSQL leader group.")
 @click.option("--restricted", is_flag=True, help="Run without root, as the Pod Security Standard restricted requires.")
 @package_options
@@ -186,7 +193,7 @@ def new(*, defaults: bool, force: bool, offline: bool, **values: Any) -> None:
     package_flags = PackageOptions(**{field.name: values.pop(field.name) for field in fields(PackageOptions)})
     with package_errors():
         description = _describe(package_flags, needs_files=not defaults)
-    plan = find_plan(description.package.origin, description.package.name, description.release.version)
+    plan = find_plan(description.plan_name, description.release.version)
     if defaults:
         setup = setup_of(plan, leader=values["topology"] == "leader", package_hooks=values["package_hooks"])
         default_toml = with_hooks_of(setup, description).default_toml
@@ -226,7 +233,8 @@ def new(*, defaults: bool, force: bool, offline: bool, **values: Any) -> None:
 
 def _read_existing(workload: WorkloadOptions, kubeconfig: Path | None, context: str) -> Existing:
     """Return what the cluster has of a workload. Raises CommandError if that is unknown, and data depends on it."""
-    secret_name = workload.secret_name if workload.setup.passwords else workload.own_secret
+    may_have_passwords = any(setup.passwords for setup in (workload.setup, *workload.plan.presets))
+    secret_name = workload.secret_name if may_have_passwords else workload.own_secret
     existing = read_existing(
         kubeconfig,
         context,

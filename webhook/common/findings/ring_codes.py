@@ -369,6 +369,15 @@ class RingCode(FindingKind, Enum):
         "Several pods run a public plan that clusters itself, but not in the shape that it needs.",
         "Back up the data. Create a cluster with `habitat-webhook new --clustered --name NAME`, and restore it there.",
     )
+    MEMBER_COUNT_DIFFERS = (
+        "MemberCountDiffers",
+        Severity.NOTE,
+        "A cluster has another number of pods than its variable CLUSTER_MEMBERS lists, as after `kubectl scale`.",
+        (
+            "Unless a pod is being replaced, scale the StatefulSet back to the number of members. Then add or remove "
+            f"one member at a time: {DOCS_URL}/clustered-services.md#what-stays-your-work"
+        ),
+    )
     MEMBERS_NOT_RESOLVED = (
         "MembersNotResolved",
         Severity.ERROR,

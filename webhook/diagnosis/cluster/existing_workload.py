@@ -16,7 +16,7 @@ from webhook.common.kube.client import Client
 from webhook.common.kube.errors import NO_RESPONSE, ApiError, ConfigError, none_on_status
 from webhook.common.kube.kubeconfig import NoContextError
 from webhook.common.kube.paths import path_to
-from webhook.common.objects.raw import mapping, sequence
+from webhook.common.objects.raw import annotations_of, mapping, sequence
 from webhook.common.runtime.errors import CommandError
 from webhook.diagnosis.cluster.connection import describe_api_error
 from webhook.diagnosis.queries import collection_path, list_objects
@@ -70,6 +70,7 @@ def _read(client: Client, scope: str, name: str, *, has_claims: bool, secret_nam
         existing.is_unreadable = False
         if has_claims and not existing.workload and (claims := _claims(client, namespace, name)):
             existing.has_orphaned_claims = True
+            existing.storage_class = _read_storage_class(client, namespace, claims[0])
             existing.workload = _read_orphan(client, namespace, name, len(claims))
             existing.has_only_claims = not existing.workload
             existing.doubt = "" if existing.workload else f"the claim {claims[0]} exists without its StatefulSet"
@@ -122,6 +123,20 @@ def _claims(client: Client, namespace: str, name: str) -> list[str]:
     """Return the claims that a StatefulSet of this name would use."""
     names = _names(client, "/api/v1", "PersistentVolumeClaim", namespace)
     return [claim for claim in names if re.fullmatch(rf"data-{re.escape(name)}-[0-9]+", claim)]
+
+
+def _read_storage_class(client: Client, namespace: str, claim: str) -> str | None:
+    """Return the class of a claim, or None if the API server may only have filled in its default."""
+    with _reading(client, "list PersistentVolumeClaims"):  # The command needs no permission to get a claim.
+        claims = list_objects(client, collection_path("/api/v1", "persistentvolumeclaims", namespace))
+        spec = next((mapping(item, "spec") for item in claims if item["metadata"]["name"] == claim), {})
+    name: str | None = spec.get("storageClassName")
+    if name:
+        with suppress(_UnreadableError), _reading(client, f"get StorageClass {name}"):
+            found = none_on_status(lambda: client.get(path_to("/apis/storage.k8s.io/v1/storageclasses", name)), 404)
+            if annotations_of(found or {}).get("storageclass.kubernetes.io/is-default-class") == "true":
+                return None
+    return name
 
 
 def _read_orphan(client: Client, namespace: str, name: str, claims: int) -> StoredWorkload:

@@ -8,6 +8,8 @@ from typing import Any
 
 from webhook.common.findings.ring_codes import RingCode
 from webhook.common.objects.raw import mapping
+from webhook.common.plans.members import MEMBERS_VARIABLE
+from webhook.common.text import pluralize
 from webhook.diagnosis.status.safeguards import Safeguards
 from webhook.rings.core.pods import RingPod
 
@@ -56,6 +58,10 @@ def _problems(pod: RingPod, safeguards: Safeguards, services: MembersServices, s
     service = services.get((pod.namespace, clustering.members_service))
     if service is not None and (fault := service_fault(service, safeguards.labels)):
         yield RingCode.MEMBERS_NOT_RESOLVED, describe_fault(clustering.members_service, fault)
+    if clustering.size not in (0, size) and pod.owner.kind == "StatefulSet":
+        effect = ", so the cluster has no majority" if size <= clustering.size // 2 else ""
+        listed = f"{MEMBERS_VARIABLE} lists {pluralize(clustering.size, 'member')}"
+        yield RingCode.MEMBER_COUNT_DIFFERS, f"{pod.owner.name} has {pluralize(size, 'pod')}, but {listed}{effect}"
     if clustering.defect and size > 1:
         yield RingCode.CLUSTER_PLAN_FAILS, f"{protection.package} does not work in this shape: {clustering.defect}"
     if clustering.lost_folder and protection.has_persistent_data:

@@ -30,7 +30,7 @@ def group_replication(protections: Iterable[Protection], *, has_health_hook: boo
 def describe_risk(group: str, protection: Protection, *, has_health_hook: bool | None) -> Finding | None:
     """Return why a change of leader can damage a group with data, or None if its readiness checks replication."""
     replication = protection.replication(has_health_hook=has_health_hook)
-    if replication is ReplicationCheck.BROKEN and protection.plan:
+    if replication is ReplicationCheck.BROKEN:
         message = f"{protection.package} does not work as a leader group: {protection.plan.defect}"
         return Finding(RingCode.PLAN_FAILS, message, advice=protection.plan.remedy)
     if replication is ReplicationCheck.UNCHECKED:

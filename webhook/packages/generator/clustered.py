@@ -5,13 +5,12 @@ Such a service keeps its own consensus. It gets names that last, volumes, and a 
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
 from webhook.common.findings.links import DOCS_URL
-from webhook.common.objects.raw import string
-from webhook.common.plans.catalog import CLUSTER_PLANS, MEMBERS_VARIABLE, SIZE_VARIABLE
+from webhook.common.plans.members import MEMBERS_VARIABLE, SIZE_VARIABLE, cluster_size
+from webhook.common.plans.model import Variable
 from webhook.common.runtime.errors import CommandError
 from webhook.common.text import escape_controls
 from webhook.packages.generator.existing import USER_TOML, Existing, StoredWorkload
@@ -42,7 +41,7 @@ def check_shape(flags: WorkloadOptions, existing: Existing) -> None:
             f"claims of {flags.name} exist without their StatefulSet. If they are from a cluster, give --replicas and "
             "--storage the values that it had. Otherwise, choose another --name"
         )
-    size = _size_of(running)
+    size = cluster_size(running.container)
     if flags.cluster and not flags.has_default_replicas and 0 < flags.replicas <= size // 2:
         raise CommandError(
             f"{flags.name} has {size} members, and would lose its majority with --replicas {flags.replicas}. Remove "
@@ -70,7 +69,7 @@ def with_members(workload: WorkloadOptions, running: StoredWorkload) -> Workload
     cluster = workload.cluster
     if cluster is None:
         return workload
-    current_size = _size_of(running) or MAJORITY_REPLICAS
+    current_size = cluster_size(running.container) or MAJORITY_REPLICAS
     replicas = workload.replicas
     if running and workload.has_default_replicas:
         replicas = max(running.replicas, current_size)
@@ -80,13 +79,8 @@ def with_members(workload: WorkloadOptions, running: StoredWorkload) -> Workload
         workload,
         replicas=replicas,
         storage=workload.storage or running.storage or DEFAULT_STORAGE,
-        variables={SIZE_VARIABLE: str(size), MEMBERS_VARIABLE: members, **cluster.variables},
+        variables=(Variable(name=SIZE_VARIABLE, value=str(size)), Variable(name=MEMBERS_VARIABLE, value=members)),
     )
-
-
-def _size_of(running: StoredWorkload) -> int:
-    size = string(running.variable(SIZE_VARIABLE), "value")
-    return int(size) if re.fullmatch("[0-9]{1,4}", size) else 0
 
 
 def shape_annotations(
@@ -105,7 +99,7 @@ def cluster_notes(description: Description, workload: WorkloadOptions) -> Iterat
     if workload.cluster is None:
         yield from _suggestions(description, workload)
         return
-    if workload.plan:
+    if workload.database:
         yield f"{description.package} does not cluster itself, so each pod has other data: remove --clustered ({_PAGE})"
     elif not workload.is_known_cluster:
         yield (
@@ -117,18 +111,21 @@ def cluster_notes(description: Description, workload: WorkloadOptions) -> Iterat
     for setting in workload.setup.settings:
         if setting.is_essential and workload.own_settings.get(split_path(setting.path)) != setting.value:
             yield f"your value of {setting.path} replaces the one with which {setting.reason}: remove it ({_PAGE})"
-    for name in () if workload.has_unknown_settings or workload.plan else workload.password_settings:
+    for name in () if workload.has_unknown_settings or workload.database else workload.password_settings:
         if split_path(name) not in workload.own_settings:
             yield f"the cluster needs the setting {name}: add it to {USER_TOML} in {workload.secret_name}"
 
 
 def _suggestions(description: Description, workload: WorkloadOptions) -> Iterator[str]:
-    if known := CLUSTER_PLANS.get(description.plan_name):
+    package = description.plan_name
+    if known := workload.plan.cluster:
         if workload.replicas > 1 or workload.leader:
-            yield f"{known.package} does not work in this shape: {known.defect}. Use --clustered instead ({_PAGE})"
+            yield f"{package} does not work in this shape: {known.defect}. Use --clustered instead ({_PAGE})"
         else:
             yield f"this is a single member, which cannot be scaled up: for a cluster, add --clustered ({_PAGE})"
-    elif not workload.plan and (path := description.template_with_host_names or description.template_with_own_members):
+    elif not workload.database and (
+        path := description.template_with_host_names or description.template_with_own_members
+    ):
         yield escape_controls(
             f"{path} of the package reads the members of its own group: if the service clusters itself, it needs "
             f"the names and volumes of --clustered ({_PAGE})"

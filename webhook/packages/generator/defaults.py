@@ -24,7 +24,7 @@ import rtoml
 
 from webhook.common.names.keys import PREFIX
 from webhook.common.objects.raw import mapping, sequence, string
-from webhook.common.plans.catalog import RUN_HOOKS_WITHOUT_EXEC, Setup
+from webhook.common.plans.model import Setup
 from webhook.common.runtime.errors import CommandError
 from webhook.inject.annotations.config_from_env import setting_keys
 from webhook.packages.generator.clustered import check_secrets, check_shape, shape_annotations, with_members
@@ -33,6 +33,7 @@ from webhook.packages.generator.manifest import is_printed_probe
 from webhook.packages.generator.model import FROM_VARIABLE, WorkloadOptions, bind_names, named_ports
 from webhook.packages.generator.mounts import HOOKS_FOLDER, SHARED_MEMORY_FOLDER, SHARED_MEMORY_VOLUME
 from webhook.packages.generator.passwords import with_passwords
+from webhook.packages.generator.presets import preset_variables, with_presets
 from webhook.packages.generator.setting_paths import Settings, split_path
 from webhook.packages.generator.settings import check_data_format, with_settings
 from webhook.packages.generator.var_folder import keeps_var
@@ -67,8 +68,8 @@ def complete(
     check_shape(flags, existing)
     _check_replaceable(flags, running)
     workload = replace(flags, replicas=_replicas(flags, running), binds=_binds(description, flags, running))
-    workload = _with_hooks(with_members(workload, running), running)
-    if str(description.package) in RUN_HOOKS_WITHOUT_EXEC:  # Builder's metadata does not show the hook.
+    workload = _with_hooks(with_presets(with_members(workload, running), existing), running)
+    if workload.plan.run_hook_lacks_exec:  # Builder's metadata does not show the hook.
         description = replace(description, outlives_run_hook=True)
     description = with_hooks_of(workload.setup, description)
     workload = replace(workload, env_settings=_env_settings(description, workload, running))
@@ -80,6 +81,8 @@ def complete(
         workload,
         ready_command=workload.ready_command or ("" if has_own_probe else workload.setup.ready_command),
         has_own_probe=has_own_probe,
+        variables=(*workload.variables, *preset_variables(description, workload)),
+        storage_class=existing.storage_class,
         plan_annotations={
             name: running.option(name.removeprefix(PREFIX)) or value
             for name, value in shape_annotations(description, workload, running).items()
@@ -142,7 +145,7 @@ def _has_own_probe(running: StoredWorkload) -> bool:
 def _with_hooks(workload: WorkloadOptions, running: StoredWorkload) -> WorkloadOptions:
     """Keep the choice of hooks, because other hooks store their data and their accounts differently."""
     hooks = running.volume_at(HOOKS_FOLDER)
-    if hooks and workload.plan and workload.plan.leader.hooks and not workload.setup.hooks:
+    if hooks and workload.database and workload.database.leader.hooks and not workload.setup.hooks:
         raise CommandError(
             f"{workload.name} runs the hooks in {HOOKS_FOLDER}, whose data the package's hooks may not start with. "
             "Use --topology leader without --package-hooks, or create another group with --name and --group"
@@ -168,13 +171,13 @@ def _shutdown_timeout(description: Description, workload: WorkloadOptions, exist
     has_own_time = running.has_long_grace_period and not running.option("shutdown-timeout")
     may_add = existing.is_new or running.option("shutdown-timeout") == str(DEFAULT_SHUTDOWN_SECONDS)
     for_child = DEFAULT_SHUTDOWN_SECONDS if description.outlives_run_hook and may_add else None
-    for_cluster = workload.cluster.shutdown_timeout if workload.cluster else None
-    return None if has_own_time else for_cluster or description.shutdown_timeout or for_child
+    of_plan = workload.plan.shutdown_timeout if workload.cluster or workload.is_recommended else None
+    return None if has_own_time else of_plan or description.shutdown_timeout or for_child
 
 
 def _resources(workload: WorkloadOptions, existing: Existing) -> Mapping[str, Any]:
     """Request resources only for a new group: a pod that is bound to the node of its volume might no longer fit."""
-    if not (workload.plan or workload.requests):
+    if not (workload.database or workload.requests):
         return {}  # `own_edits` keeps those of a running workload.
     if (limited := existing.limited_resources) is None:
         return mapping(existing.workload.container, "resources")
@@ -188,7 +191,8 @@ def _gateway_auth(workload: WorkloadOptions, existing: Existing) -> str:
     is_outside_of_our_rings = running.option("peer") or running.option("discovery") in ("external", "none")
     if running.option("gateway-auth") or running.option("gateway-auth-secret") or is_outside_of_our_rings:
         return running.option("gateway-auth")
-    is_new = existing.is_new or (workload.cluster and not running)  # No release has printed a cluster without this.
+    # No release has printed a cluster, or the presets for new workloads, without this.
+    is_new = existing.is_new or ((workload.cluster or workload.is_recommended) and not running)
     if workload.restricted and is_new:
         return "managed"
     return "managed" if workload.needs_closed_gateway and (is_new or workload.own_secret) else ""

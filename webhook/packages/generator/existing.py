@@ -10,11 +10,13 @@ from typing import Any
 
 from webhook.common.names.keys import PREFIX
 from webhook.common.objects.raw import annotations_of, mapping, sequence, string
-from webhook.common.plans.catalog import MEMBERS_VARIABLE
+from webhook.common.plans.members import MEMBERS_VARIABLE
 from webhook.inject import uninject
 from webhook.inject.lifecycle import DEFAULT_GRACE_SECONDS
 
 USER_TOML = "user.toml"
+RECOMMENDED = "new.habitat.sh/recommended"
+"""The annotation of a pod template that has the presets for new workloads. The next run of `new` then keeps them."""
 _LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 
 
@@ -45,7 +47,12 @@ class StoredWorkload:
     @property
     def has_setup(self) -> bool:
         """Whether it has a shape to which a known plan adds settings and passwords."""
-        return self.is_leader_group or self.is_clustered
+        return self.is_leader_group or self.is_clustered or self.has_recommended
+
+    @property
+    def has_recommended(self) -> bool:
+        """Whether it has the presets for new workloads."""
+        return annotations_of(self.template).get(RECOMMENDED) == "true"
 
     @property
     def storage(self) -> str:
@@ -151,6 +158,8 @@ class Existing:
     """Whether claims exist whose StatefulSet was deleted."""
     has_only_claims: bool = False
     """Whether it is certain that the pods were deleted with that StatefulSet."""
+    storage_class: str | None = None
+    """The class of those claims, unless a new claim would get it by default."""
     secret: StoredData = field(default_factory=StoredData)
     """The Secret for the passwords."""
     config: StoredData = field(default_factory=StoredData)

@@ -7,7 +7,7 @@ from typing import Any
 
 import rtoml
 
-from webhook.common.plans.catalog import CLUSTER_PLANS, ClusterPlan
+from webhook.common.plans.model import Cluster
 from webhook.common.text import list_names, quote_value
 from webhook.inject.annotations.kinds import CONFIG
 from webhook.packages.generator.model import (
@@ -102,7 +102,7 @@ def workload_options(
     _check_binds(description, other_flags["binds"])
     count = (MAJORITY_REPLICAS if leader or clustered else 1) if replicas is None else replicas
     image = _resolve_image(description, image, repository)
-    cluster = CLUSTER_PLANS.get(description.plan_name, ClusterPlan()) if clustered else None
+    cluster = (other_flags["plan"].cluster or Cluster()) if clustered else None
     return WorkloadOptions(
         name, image, count, has_default_replicas=replicas is None, leader=leader, cluster=cluster, **other_flags
     )

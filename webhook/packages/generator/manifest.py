@@ -14,6 +14,7 @@ from webhook.common.manifests.scalars import render_scalar
 from webhook.common.manifests.substitution import DISABLED, MARKER, count_variables
 from webhook.common.manifests.write import entry_lines, flow_entry, item_lines
 from webhook.common.objects.raw import mapping, sequence
+from webhook.common.plans.model import Variable
 from webhook.inject import lifecycle
 from webhook.inject.annotations.variables import escape_references
 from webhook.inject.startup import PROBE_TIMEOUT_SECONDS
@@ -23,6 +24,7 @@ from webhook.packages.generator.model import (
     WorkloadOptions,
     followers_service_name,
     leader_service_name,
+    member_ports,
     named_ports,
 )
 from webhook.packages.generator.mounts import config_map_key, mount_lines
@@ -48,7 +50,8 @@ _NODE_ARCHITECTURES = {"aarch64-linux": "arm64"}
 def render_manifest(description: Description, workload: WorkloadOptions) -> str:
     """Return a workload with the objects that it needs: a Secret, Services, and a disruption budget."""
     ports = named_ports(description, workload)
-    parts = [_workload_lines(description, workload, ports)]
+    all_ports = [*ports, *member_ports(workload, ports)]
+    parts = [_workload_lines(description, workload, all_ports)]
     if workload.secret_values:
         parts.append(_secret(workload))
     if ports:
@@ -57,12 +60,12 @@ def render_manifest(description: Description, workload: WorkloadOptions) -> str:
             parts.append(_service(workload, ports, leader_service_name(workload.name), role="leader"))
             parts.append(_service(workload, ports, followers_service_name(workload.name), role="follower"))
     if workload.cluster:
-        parts.append(_members_service(workload, ports))
+        parts.append(_members_service(workload, all_ports))
     if workload.needs_majority:
         parts.append(_disruption_budget(workload))
-    if workload.cluster and workload.cluster.files:
-        comment = "The package's own hooks read these files."
-        parts.append(_config_map(workload, workload.cluster_files_name, comment, workload.cluster.files))
+    if workload.setup.files:
+        comment = "The package's own hooks, or its service, read these files."
+        parts.append(_config_map(workload, workload.cluster_files_name, comment, workload.setup.files))
     if workload.setup.hooks and not workload.own_hooks_volume:
         comment = "These files replace the hooks and the configuration of the package. The name changes with them."
         parts.append(_config_map(workload, workload.hooks_name, comment, hook_files(workload.setup.hooks)))
@@ -101,7 +104,7 @@ def _workload_lines(description: Description, workload: WorkloadOptions, ports: 
     if workload.needs_majority:
         yield from _topology_spread(workload)
     yield from _pod_security(description, workload, ports)
-    if workload.storage and workload.plan and workload.plan.needs_empty_volume:
+    if workload.storage and workload.database and workload.database.needs_empty_volume:
         yield from _volume_cleaner(workload)
     elif workload.cluster and workload.cluster.start_delay:
         yield from _start_delay(workload, workload.cluster.start_delay)
@@ -124,6 +127,8 @@ def _workload_lines(description: Description, workload: WorkloadOptions, ports: 
         yield "      metadata: {name: data}"
         yield "      spec:"
         yield "        accessModes: [ReadWriteOnce]"
+        if workload.storage_class is not None:
+            yield f"        storageClassName: {render_scalar(workload.storage_class)}  # as the existing claims have it"
         yield "        resources:"
         yield f"          requests: {{storage: {render_scalar(workload.storage)}}}"
 
@@ -189,9 +194,9 @@ def _variables(workload: WorkloadOptions) -> Iterator[str]:
     passwords = [password for password in workload.passwords if password.variable]
     if passwords or workload.variables:
         yield "          env:"
-    for name, value in workload.variables.items():
-        yield f"            - name: {name}"
-        yield f"              value: {render_scalar(value)}"
+    for variable in workload.variables:
+        yield f"            - name: {variable.name}" + (f"  # {variable.reason}" if variable.reason else "")
+        yield f"              {_variable_value(variable)}"
     for password in passwords:
         yield f"            - name: {password.variable}"
         yield "              valueFrom:"
@@ -201,8 +206,17 @@ def _variables(workload: WorkloadOptions) -> Iterator[str]:
         yield f"                {flow_entry('secretKeyRef', reference)}"
 
 
+def _variable_value(variable: Variable) -> str:
+    """Return the entry with the value. A reference has the fields that the API server would add."""
+    if variable.pod_field:
+        return flow_entry("valueFrom", {"fieldRef": {"apiVersion": "v1", "fieldPath": variable.pod_field}})
+    if variable.resource:
+        return flow_entry("valueFrom", {"resourceFieldRef": {"resource": variable.resource, "divisor": "1"}})
+    return f"value: {render_scalar(variable.value)}"
+
+
 def _secret(workload: WorkloadOptions) -> Iterator[str]:
-    if workload.cluster:
+    if workload.plan.cluster:
         yield "# Keep this Secret out of Git. The service stores these values at its first start, so do not edit them."
     elif USER_TOML in workload.secret_values:
         yield "# Keep this Secret out of Git. user.toml is for the service, and the other keys are for clients."

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from webhook.common.names.keys import CHECKS_REPLICATION
-from webhook.common.plans.catalog import ClusterPlan, DurableFormat, Password, Plan, Setting, Setup
+from webhook.common.plans.model import UNKNOWN_PLAN, Cluster, DurableFormat, Password, Plan, Setting, Setup, Variable
 from webhook.packages.generator.setting_paths import SettingPath, Settings, nest, parse_settings, split_path
 from webhook.packages.hooks import hook_files
 from webhook.packages.images.habitat.description import Description
@@ -41,7 +41,7 @@ class WorkloadOptions:
     """The namespace to write into the manifest, or "" to let kubectl choose it."""
     leader: bool = False
     """Whether the group has the leader topology."""
-    cluster: ClusterPlan | None = None
+    cluster: Cluster | None = None
     """What the members need, if the service clusters itself."""
     group: str = ""
     """The service group, or "" for the default."""
@@ -64,8 +64,9 @@ class WorkloadOptions:
     """The path of a local build, quoted for a shell, or "" if the package was given by its identifier."""
     restart_delay_obstacle: str = ""
     """Why the image's Supervisor may not support `habitat.sh/restart-delay`, or "" if it does."""
-    plan: Plan | None = None
-    """The public plan of the package, if it is known."""
+    plan: Plan = UNKNOWN_PLAN
+    is_recommended: bool = False
+    """Whether the workload gets the plan's presets for new workloads. Before `complete`, this is --recommended."""
 
     config: str = ""
     """The value of habitat.sh/config."""
@@ -83,7 +84,10 @@ class WorkloadOptions:
     """The name of the Secret from which the pods read each password."""
     secret_values: Mapping[str, str] = field(default_factory=dict)
     """The content of the Secret in the manifest, or {} if the manifest has none."""
-    variables: Mapping[str, str] = field(default_factory=dict)
+    presets: Setup = field(default_factory=Setup)
+    """The plan's presets that apply."""
+    storage_class: str | None = None
+    variables: Sequence[Variable] = ()
     """The variables of the container, except for passwords."""
     keeps_var: bool = False
     """Whether the volume also has the service's folder var."""
@@ -102,6 +106,11 @@ class WorkloadOptions:
     """The volumes of the running workload that mount the Secrets in `passwords`."""
 
     @property
+    def database(self) -> Plan | None:
+        """The plan, if its service keeps data that a leader group replicates."""
+        return self.plan if self.plan.is_database else None
+
+    @property
     def has_claims(self) -> bool:
         """Whether the workload is a StatefulSet. The volumes of a cluster have a default size."""
         return bool(self.storage or self.cluster)
@@ -109,7 +118,7 @@ class WorkloadOptions:
     @property
     def is_known_cluster(self) -> bool:
         """Whether the catalog has the settings with which this service forms its cluster."""
-        return bool(self.cluster and self.cluster.package)
+        return bool(self.cluster and self.plan.cluster)
 
     @property
     def needs_majority(self) -> bool:
@@ -123,26 +132,25 @@ class WorkloadOptions:
 
     @property
     def cluster_files_name(self) -> str:
-        """The name of the ConfigMap with the files of `cluster`."""
+        """The name of the ConfigMap with the files of `setup`."""
         return f"{self.name}-cluster"
 
     @property
     def requests(self) -> Mapping[str, str]:
         """The resources that a small instance is known to need."""
-        known = self.plan or self.cluster
-        return known.requests if known else {}
+        return self.plan.requests if self.database or self.cluster or self.is_recommended else {}
 
     @property
     def password_settings(self) -> Sequence[str]:
         """The settings that are known to have a password under the package's own hooks."""
-        if self.plan:
-            return self.plan.password_settings
+        if self.database:
+            return self.database.password_settings
         return [path for password in self.setup.passwords for path in password.settings]
 
     @property
     def has_state(self) -> bool:
         """Whether a running workload of this name can have data or generated passwords."""
-        return self.has_claims or (self.leader and self.plan is not None)
+        return self.has_claims or (self.leader and self.database is not None)
 
     @property
     def secret_name(self) -> str:
@@ -179,19 +187,19 @@ class WorkloadOptions:
     @property
     def durable_format(self) -> DurableFormat | None:
         """The setting without which the service loses recent writes in a power failure."""
-        return self.plan.durable_format if self.plan else None
+        return self.database.durable_format if self.database else None
 
     @property
     def setup(self) -> Setup:
         """What the plan adds to this workload."""
-        if self.cluster:
-            return self.cluster.setup
+        if not self.leader:
+            return self.presets
         return setup_of(self.plan, leader=self.leader, package_hooks=self.package_hooks)
 
     @property
     def defect(self) -> str:
         """What is known to go wrong in this leader group, or ""."""
-        return self.plan.defect if self.plan and self.leader and not self.setup.hooks else ""
+        return self.database.defect if self.database and self.leader and not self.setup.hooks else ""
 
     @property
     def risks_data(self) -> bool:
@@ -214,9 +222,9 @@ class NamedPort:
     is_disabled: bool
 
 
-def setup_of(plan: Plan | None, *, leader: bool, package_hooks: bool) -> Setup:
+def setup_of(plan: Plan, *, leader: bool, package_hooks: bool) -> Setup:
     """Return what a plan adds to a workload. Without our hooks, their settings and passwords mean nothing."""
-    return plan.leader if plan and leader and not (package_hooks and plan.leader.hooks) else Setup()
+    return plan.leader if leader and not (package_hooks and plan.leader.hooks) else Setup()
 
 
 def default_name(package: str) -> str:
@@ -259,6 +267,14 @@ def named_ports(description: Description, workload: WorkloadOptions) -> list[Nam
                 name = f"port-{port.number}{suffix}"
             ports.setdefault((port.number, protocol), NamedPort(name, port.number, protocol, port.is_disabled(config)))
     return list(ports.values())
+
+
+def member_ports(workload: WorkloadOptions, declared: Sequence[NamedPort]) -> list[NamedPort]:
+    """Return the further ports on which only the members of a cluster connect to each other."""
+    ports, numbers = workload.cluster.ports if workload.cluster else {}, {port.number for port in declared}
+    return [
+        NamedPort(name, number, "TCP", is_disabled=False) for name, number in ports.items() if number not in numbers
+    ]
 
 
 def required_port(description: Description, workload: WorkloadOptions) -> NamedPort | None:

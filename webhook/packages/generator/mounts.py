@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from webhook.common.manifests.write import flow_text
-from webhook.common.plans.catalog import CLUSTER_FILES_FOLDER
+from webhook.common.plans.model import FILES_FOLDER
 from webhook.packages.generator.model import WorkloadOptions
 from webhook.packages.generator.var_folder import var_mount
 from webhook.packages.hooks import hook_files
@@ -45,8 +45,8 @@ def mount_lines(description: Description, workload: WorkloadOptions) -> Iterator
 
 
 def _volumes_by_folder(workload: WorkloadOptions) -> Mapping[str, Mapping[str, Any]]:
-    if workload.cluster and workload.cluster.files:
-        return {CLUSTER_FILES_FOLDER: {"name": "cluster", "configMap": {"name": workload.cluster_files_name}}}
+    if workload.setup.files:
+        return {FILES_FOLDER: {"name": "cluster", "configMap": {"name": workload.cluster_files_name}}}
     if not workload.setup.hooks:
         return {}
     volumes: dict[str, Mapping[str, Any]] = {HOOKS_FOLDER: workload.own_hooks_volume or {"name": "hooks"}}

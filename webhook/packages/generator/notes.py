@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from webhook.common.findings.links import DOCS_URL
-from webhook.common.plans.catalog import DATA_IN_VAR
+from webhook.common.objects.quantity import parse_quantity
 from webhook.common.text import list_names
 from webhook.packages.generator.bind_notes import bind_notes, discovery_notes
 from webhook.packages.generator.clustered import cluster_notes
 from webhook.packages.generator.existing import USER_TOML, Existing
 from webhook.packages.generator.model import WorkloadOptions, has_unknown_port_setting
+from webhook.packages.generator.presets import preset_notes
 from webhook.packages.generator.setting_notes import setting_notes
 from webhook.packages.generator.setting_paths import config_flag, flatten, split_path
 from webhook.packages.generator.supervisor import RESTART_DELAY_VERSION
@@ -30,8 +31,8 @@ _DATA_LOSS_WARNING = (
 
 def data_warning(description: Description, workload: WorkloadOptions) -> tuple[str, ...]:
     """Return the sentences that say how a leader group can lose its data, or ()."""
-    if workload.defect and workload.plan:
-        return (f"{description.package} does not work as a leader group: {workload.defect}.", workload.plan.remedy)
+    if workload.defect and workload.database:
+        return (f"{description.package} does not work as a leader group: {workload.defect}.", workload.database.remedy)
     return _DATA_LOSS_WARNING if workload.risks_data else ()
 
 
@@ -46,6 +47,8 @@ def remaining_steps(
         yield "the pods start only if you accept Chef's license: add --accept-license"
     yield from cluster_notes(description, workload)
     yield from var_notes(description, workload, existing)
+    yield from _size_notes(workload, existing)
+    yield from preset_notes(workload, existing)
     yield from bind_notes(description, workload)
     yield from discovery_notes(description, workload, existing.workload)
     yield from _reachability_notes(description, workload)
@@ -73,14 +76,21 @@ def remaining_steps(
     yield from _unknown_group_notes(workload, existing)
     if warning := data_warning(description, workload):
         yield " ".join(warning)
-    elif (
-        (description.keeps_data or description.plan_name in DATA_IN_VAR)
-        and not workload.storage
-        and not workload.leader
-    ):
+    elif (description.keeps_data or workload.plan.data_in_var) and not workload.storage and not workload.leader:
         yield f"{description.package} keeps data, which is lost when a pod is replaced: add --storage SIZE"
     if workload.restricted and description.user == "root" and not workload.is_known_cluster:
         yield f"{description.package} runs its service as root, and may not work with --restricted"
+
+
+def _size_notes(workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
+    size = existing.workload.storage
+    if size and parse_quantity(workload.storage) > parse_quantity(size):
+        yield (
+            f"the StatefulSet {workload.name} has volumes of {size}, and kubectl cannot change that. Enlarge its "
+            f"claims, delete it with --cascade=orphan, and then apply this manifest ({DOCS_URL}/grow-a-volume.md)"
+        )
+    elif size and parse_quantity(workload.storage) < parse_quantity(size):
+        yield f"the volumes of {workload.name} cannot shrink, so kubectl refuses this manifest: use --storage {size}"
 
 
 def _stop_notes(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
@@ -110,7 +120,7 @@ def _secret_notes(workload: WorkloadOptions, existing: Existing) -> Iterator[str
 
 
 def _password_setting_notes(description: Description, workload: WorkloadOptions) -> Iterator[str]:
-    if (workload.plan or workload.cluster) and not workload.has_unknown_settings:
+    if (workload.database or workload.cluster) and not workload.has_unknown_settings:
         defaults, own = flatten(description.config or {}), workload.own_settings
         paths = {path: split_path(path) for path in workload.password_settings}
         if public := [text for text, path in paths.items() if defaults.get(path) and path not in own]:

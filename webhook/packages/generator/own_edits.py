@@ -16,7 +16,7 @@ from webhook.common.manifests.edit import edit_text, serialize_document
 from webhook.common.manifests.nodes import read_stream, value_of
 from webhook.common.names.keys import CONFIG_CHECKSUM, PREFIX
 from webhook.common.objects.raw import mapping
-from webhook.common.plans.catalog import MEMBERS_VARIABLE, SIZE_VARIABLE
+from webhook.common.plans.members import MEMBERS_VARIABLE, SIZE_VARIABLE
 from webhook.common.runtime.errors import CommandError
 from webhook.common.text import list_names
 from webhook.packages.generator.existing import StoredWorkload

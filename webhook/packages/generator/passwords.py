@@ -9,7 +9,7 @@ from dataclasses import replace
 import rtoml
 
 from webhook.common.objects.raw import mapping, string
-from webhook.common.plans.catalog import Password
+from webhook.common.plans.model import Password
 from webhook.common.runtime.errors import CommandError
 from webhook.common.text import list_names
 from webhook.packages.generator.existing import USER_TOML, Existing, StoredWorkload

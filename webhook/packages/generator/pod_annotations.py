@@ -12,6 +12,7 @@ from webhook.common.manifests.scalars import render_scalar
 from webhook.common.manifests.write import entry_lines
 from webhook.common.objects.image_reference import ImageReference, release_number
 from webhook.common.text import PROGRAM, escape_controls, truncate
+from webhook.packages.generator.existing import RECOMMENDED
 from webhook.packages.generator.model import (
     WorkloadOptions,
     bind_names,
@@ -54,6 +55,8 @@ def annotation_lines(description: Description, workload: WorkloadOptions) -> Ite
     if workload.cluster:
         yield 'habitat.sh/resolve-members: "true"  # the pods can resolve the host names of each other'
         yield "habitat.sh/config-update: rollout  # a changed ConfigMap or Secret restarts no running member"
+    if workload.is_recommended:
+        yield f'{RECOMMENDED}: "true"  # the next run of `new` keeps the settings for a new workload'
     for name, text in workload.plan_annotations.items():
         yield from entry_lines(name, text, 0)
     if port := required_port(description, workload):

@@ -79,8 +79,8 @@ def _restart_notes(description: Description, workload: WorkloadOptions, existing
 def _unused_setting_notes(description: Description, workload: WorkloadOptions) -> Iterator[str]:
     if description.used_settings is not None:
         used, verdict = description.used_settings, "has no effect, because no template reads it"
-    elif workload.plan and description.config is not None:
-        used = frozenset([*flatten(description.config), *map(split_path, workload.plan.password_settings)])
+    elif workload.database and description.config is not None:
+        used = frozenset([*flatten(description.config), *map(split_path, workload.database.password_settings)])
         verdict = "may have no effect, because it is not among the package's defaults"
     else:
         return

@@ -9,7 +9,7 @@ import rtoml
 
 from webhook.common.findings.links import DOCS_URL
 from webhook.common.objects.raw import annotations_of
-from webhook.common.plans.catalog import Setting, Setup
+from webhook.common.plans.model import Setting, Setup
 from webhook.common.runtime.errors import CommandError
 from webhook.common.text import list_names
 from webhook.packages.generator.existing import USER_TOML, Existing, StoredWorkload

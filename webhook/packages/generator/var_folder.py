@@ -6,7 +6,6 @@ from collections.abc import Iterator
 
 from webhook.common.objects.raw import sequence
 from webhook.common.objects.volumes import outlives_pod, var_folder
-from webhook.common.plans.catalog import CLUSTER_PLANS, DATA_IN_VAR
 from webhook.common.runtime.errors import CommandError
 from webhook.packages.generator.existing import Existing, StoredWorkload
 from webhook.packages.generator.model import WorkloadOptions
@@ -27,7 +26,7 @@ def keeps_var(description: Description, workload: WorkloadOptions, existing: Exi
     if workload.var_flag is not None:
         return workload.var_flag
     is_absent = existing.is_new or existing.has_only_claims
-    has_evidence = description.hooks is not None or description.plan_name in DATA_IN_VAR
+    has_evidence = description.hooks is not None or bool(workload.plan.data_in_var)
     is_default = bool(workload.cluster or (is_absent and has_evidence))
     return is_default and bool(_reason_to_keep(description, workload, existing))
 
@@ -39,7 +38,7 @@ def has_var_mount(description: Description, running: StoredWorkload) -> bool:
 def _keeps_var_of_running(description: Description, workload: WorkloadOptions, running: StoredWorkload) -> bool:
     folder = var_folder(description.package.name)
     if has_var_mount(description, running):
-        if workload.var_flag is False and description.plan_name in DATA_IN_VAR:
+        if workload.var_flag is False and workload.plan.data_in_var:
             raise CommandError(
                 f"{workload.name} has its data in {folder}, so its pods would start empty. Remove --no-keep-var"
             )
@@ -57,9 +56,9 @@ def _keeps_var_of_running(description: Description, workload: WorkloadOptions, r
 def _reason_to_keep(description: Description, workload: WorkloadOptions, existing: Existing) -> str:
     """Return why var may have data, as a clause, or "" if nothing suggests that."""
     package = description.package
-    if folder := DATA_IN_VAR.get(description.plan_name):
+    if folder := workload.plan.data_in_var:
         return f"{package} keeps its data in {folder}"
-    if workload.plan or description.plan_name in CLUSTER_PLANS or names_data_folder(workload.config, package.name):
+    if workload.database or workload.plan.cluster or names_data_folder(workload.config, package.name):
         return ""
     if not description.keeps_data:
         return f"{package} is not seen to use its data folder"
@@ -73,7 +72,7 @@ def var_notes(description: Description, workload: WorkloadOptions, existing: Exi
     if not workload.storage:
         return
     running, service = existing.workload, description.package.name
-    folder, known_folder = var_folder(service), DATA_IN_VAR.get(description.plan_name)
+    folder, known_folder = var_folder(service), workload.plan.data_in_var
     reason = _reason_to_keep(description, workload, existing)
     if has_var_mount(description, running) and not workload.keeps_var:
         yield f"the new pods start with an empty {folder}. Its files stay on the volume: --keep-var brings them back"
@@ -92,5 +91,5 @@ def var_notes(description: Description, workload: WorkloadOptions, existing: Exi
     elif reason:
         step = "save what the running pods have there, and" if running else "or if an earlier manifest has kept it,"
         yield f"{reason}, and {folder} is not on the volume: to keep that folder, {step} add --keep-var"
-    elif existing.has_orphaned_claims and not (running or workload.plan or workload.is_known_cluster):
+    elif existing.has_orphaned_claims and not (running or workload.database or workload.is_known_cluster):
         yield f"the claims of {workload.name} exist: if an earlier manifest has kept {folder} on them, add --keep-var"

@@ -1,0 +1,96 @@
+"""What each file in webhook/common/plans makes `new` print, and which presets a running workload is spared."""
+
+import subprocess
+
+import pytest
+
+from testbed.processes.command_line import inject
+from tests.packages.generator.test_new_clustered import api, new, variables
+from webhook.common.plans.catalog import PLANS, parse_plan
+
+__all__ = ["api", "new"]
+
+SINGLE, CLUSTER = "--storage=1Gi", "--clustered"
+PACKAGES = {f"{plan.origin}/{plan.names[0]}": plan for plan in PLANS if plan.covers("1")}
+LINES = [(name, SINGLE) for name in PACKAGES] + [(name, CLUSTER) for name, plan in PACKAGES.items() if plan.cluster]
+RISKY = {
+    ("core/etcd", SINGLE): "ETCD_AUTO_COMPACTION_RETENTION",
+    ("core/etcd", CLUSTER): "ETCD_AUTO_COMPACTION_RETENTION",
+    ("core/consul", SINGLE): 'expect = "1"',
+    ("core/rabbitmq", SINGLE): "default_pass",
+    ("core/rabbitmq", CLUSTER): "total_memory_available_override_value",
+}
+
+
+@pytest.mark.parametrize("line", LINES, ids=" ".join)
+def test_manifest_of_each_plan_passes_strict_and_stays_the_same(line, new, api):
+    first = new(*line).apply(api)
+    injected, second = inject(first.text, "--strict"), new(*line)
+    assert injected.exit_code == 0, injected.stderr
+    assert (second.text, "the running workload" in second.notes) == (first.text, False)
+
+
+@pytest.mark.parametrize("plan", [plan for plan in PLANS if plan.presets or plan.is_database], ids=lambda p: p.names[0])
+def test_plan_with_a_setup_is_in_the_manual_and_has_valid_scripts(plan):
+    assert plan.manual
+    for setup in (plan.leader, *plan.presets):
+        for script in (setup.ready_command, *(text for name, text in setup.files.items() if name.endswith(".env"))):
+            subprocess.run(["/bin/sh", "-n", "-c", script], check=True)
+
+
+@pytest.mark.parametrize(
+    ("text", "message"),
+    [("requets = {}", "requets"), ("[[presets]]\nshape = 'many'", r"presets\[0\].shape"), ("a =", "line 3")],
+)
+def test_mistake_in_a_plan_names_its_file_and_its_place(text, message):
+    with pytest.raises(ValueError, match=rf"(?s)ledger\.toml.*{message}"):
+        parse_plan(f'origin = "acme"\nnames = ["ledger"]\n{text}', "ledger.toml")
+
+
+@pytest.mark.parametrize("line", RISKY, ids=" ".join)
+def test_risky_preset_reaches_only_a_new_workload_or_one_that_asks(line, new, api):
+    def outcome(printed):
+        return RISKY[line] in printed.text, "add --recommended" in printed.notes
+
+    assert outcome(new(*line)) == outcome(new(*line, "--offline", "--recommended")) == (True, False)
+    assert outcome(new(*line, "--offline").apply(api)) == outcome(new(*line)) == (False, True)
+    adopted = new(*line, "--recommended").apply(api)
+    assert (outcome(adopted), new(*line).text) == ((True, False), adopted.text)
+
+
+@pytest.mark.parametrize("option", ['--config=default_user="a"', "--config=loopback_users.guest=false", "--secret=a"])
+def test_broker_with_a_login_of_its_own_gets_no_other(option, new, api):
+    for _ in ("new", "running"):
+        assert "admin" not in new("core/rabbitmq", SINGLE, option).apply(api).text.lower()
+
+
+@pytest.mark.parametrize(("options", "quota"), [([SINGLE], str(2**28)), (["--storage=1Ti"], str(2**33)), ([], None)])
+def test_quota_of_etcd_fits_its_volume(options, quota, new):
+    assert variables(new("core/etcd", *options)).get("ETCD_QUOTA_BACKEND_BYTES") == quota
+
+
+def test_variables_for_etcdctl_follow_the_settings_and_break_no_readiness_command(new):
+    line = ("core/etcd", '--config=etcd-http-proto = "http"\netcd-client-end = 99')
+    assert variables(new(*line))["ETCDCTL_ENDPOINTS"] == "http://$(POD_IP):99"
+    assert "ETCDCTL_" not in new(*line, "--ready-command=etcdctl --endpoints=a endpoint health").text
+
+
+def test_ports_between_members_are_declared_but_not_offered_to_clients(new):
+    printed = new("core/rabbitmq", CLUSTER)
+    assert [port["containerPort"] for port in printed.container["ports"]] == [7000, 4369, 25672]
+    assert printed.text.count(" port: 4369") == 1
+
+
+@pytest.mark.parametrize(("size", "advice"), [("2Gi", ["--cascade=orphan"]), ("1024Mi", []), ("1M", ["cannot shrink"])])
+def test_other_size_of_volumes_gets_a_note(size, advice, new, api):
+    new("acme/ledger", SINGLE).apply(api)
+    notes = new("acme/ledger", f"--storage={size}").notes
+    assert [text for text in ("--cascade=orphan", "cannot shrink") if text in notes] == advice
+
+
+@pytest.mark.parametrize(("is_default", "is_printed"), [("false", True), ("true", False), (None, True)])
+def test_claims_without_their_stateful_set_keep_their_class(is_default, is_printed, new, api):
+    api["persistentvolumeclaims"] = [{"metadata": {"name": "data-ledger-0"}, "spec": {"storageClassName": "fast"}}]
+    annotations = {"storageclass.kubernetes.io/is-default-class": is_default}
+    api["storageclasses/fast"] = {"metadata": {"annotations": annotations}} if is_default else 403
+    assert ("storageClassName: fast" in new("acme/ledger", SINGLE).text) == is_printed

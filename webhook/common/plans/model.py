@@ -1,0 +1,208 @@
+"""Declare the keys of a plan's TOML file, which is a `Plan`. CONTRIBUTING.md says how to add one."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, Literal
+
+from msgspec import Struct, field
+
+from webhook.common.objects.image_reference import major_version
+
+FILES_FOLDER = "/etc/service-cluster"
+
+
+class _Table(Struct, frozen=True, forbid_unknown_fields=True):
+    """A table of the file."""
+
+
+class Setting(_Table, frozen=True, kw_only=True):
+    """A setting that `new` adds to habitat.sh/config, unless the user sets it."""
+
+    path: str
+    """The name of the setting, with a dot after each table."""
+    value: Any
+    reason: str
+    """The clause that explains the setting in the manifest."""
+    is_essential: bool = False
+    """Whether the members of a cluster find each other only with this value."""
+    min_replicas: int = 0
+    max_replicas: float = math.inf
+
+
+class DurableFormat(Setting, frozen=True, kw_only=True):
+    """A setting that keeps recent writes in a power failure, but makes the service ignore the data from before."""
+
+    loss: str
+    """What a power failure loses without it."""
+    procedure: str
+    """The section of the manual that says how to convert existing data."""
+
+
+class Password(_Table, frozen=True, kw_only=True, eq=False):
+    """A password that `new` generates and prints in a Secret, unless the user sets one of its settings."""
+
+    key: str
+    """The key of the Secret from which clients read it."""
+    settings: Sequence[str] = ()
+    """The paths of the settings that get it, through habitat.sh/config-secret."""
+    folder: str = ""
+    """Where to mount the Secret, if the hooks read the password from a file instead of those settings."""
+    variable: str = ""
+    """The variable that has it in the container, for the service's own client."""
+    unless: Mapping[str, Any] = field(default_factory=dict)
+    """The values of settings with which the service runs without this password."""
+    is_for_clients: bool = True
+    length: int = 48
+    """The number of hexadecimal digits."""
+
+    @property
+    def is_in_user_toml(self) -> bool:
+        """Whether the service reads it from its configuration, instead of from its own key of the Secret."""
+        return bool(self.settings) and not self.folder
+
+
+class Variable(_Table, frozen=True, kw_only=True):
+    """A variable of the container. It has one of the four kinds of values."""
+
+    name: str
+    value: str = ""
+    """The text, in which `{{cfg.PATH}}` stands for a setting. If that is not known, the variable is left out."""
+    pod_field: str = ""
+    resource: str = ""
+    """These two take the value from Kubernetes' downward API, such as status.podIP or limits.memory."""
+    storage_share: float = 0.0
+    """The value is this part of --storage in bytes, up to `max_bytes`. Without a volume, the variable is left out."""
+    max_bytes: float = math.inf
+    reason: str = ""
+    """The clause that explains the variable in the manifest."""
+
+
+class Setup(_Table, frozen=True, kw_only=True):
+    """What `new` adds to a manifest."""
+
+    ready_command: str = ""
+    hooks: str = ""
+    """The folder of `webhook/packages/hooks` whose default.toml, config, and hooks replace those of the package."""
+    annotations: Mapping[str, str] = field(default_factory=dict)
+    """Further annotations of the pods, by their full names."""
+    settings: Sequence[Setting] = ()
+    passwords: Sequence[Password] = ()
+    variables: Sequence[Variable] = ()
+    files: Mapping[str, str] = field(default_factory=dict)
+    """The files that settings and variables refer to, by their names in FILES_FOLDER."""
+    needs_shared_memory: bool = False
+    """Whether the 64 MB that a container runtime gives /dev/shm are too few."""
+    renamed_settings: Mapping[str, str] = field(default_factory=dict)
+    """The path under `hooks` of each setting of the public plan that has another name there."""
+    free_settings: str = ""
+    """The table in which `hooks` accept any setting of the service."""
+    missing_exports: Mapping[str, str] = field(default_factory=dict)
+    """The exports of the package that `hooks` leave empty, each with the section of the manual that helps."""
+
+    def settings_for(self, replicas: int) -> list[Setting]:
+        """Return the settings for a group of this size."""
+        return [setting for setting in self.settings if setting.min_replicas <= replicas <= setting.max_replicas]
+
+
+class Preset(Setup, frozen=True, kw_only=True):
+    """A setup for workloads without the topology leader, with the conditions under which they get it."""
+
+    shape: Literal["any", "single", "cluster"] = "any"
+    """`cluster` is a workload with --clustered, and `single` is one without it."""
+    for_new: str = ""
+    """If the preset could harm a workload that runs, this names it for a note. It then needs --recommended there."""
+    unless_settings: Sequence[str] = ()
+    """The preset is left out if the user sets one of these, or has a configuration file that may."""
+    unless_command: str = ""
+    """The preset is left out if the user's readiness command has this word."""
+
+
+def combine(presets: Iterable[Setup]) -> Setup:
+    """Return one setup with the settings, passwords, variables, files, and annotations of several."""
+    result = Setup()
+    for preset in presets:
+        result = Setup(
+            ready_command=preset.ready_command or result.ready_command,
+            annotations={**result.annotations, **preset.annotations},
+            settings=(*result.settings, *preset.settings),
+            passwords=(*result.passwords, *preset.passwords),
+            variables=(*result.variables, *preset.variables),
+            files={**result.files, **preset.files},
+        )
+    return result
+
+
+class Cluster(_Table, frozen=True, kw_only=True):
+    """What a service with its own consensus needs. The defaults are for a package that is not known."""
+
+    defect: str = ""
+    """What goes wrong in several pods without lasting names and volumes. It turns on the warning ClusterPlanFails."""
+    member_settings: Sequence[str] = ()
+    member_variables: Sequence[str] = ()
+    """A manifest with one of these words in its settings, or with such a variable, may name the members itself."""
+    member: str = "{}"
+    separator: str = " "
+    """These two say how the variable with the members spells and joins their host names."""
+    ports: Mapping[str, int] = field(default_factory=dict)
+    """The TCP ports between the members that the package does not declare, by name."""
+    start_delay: int = 0
+    """The seconds for which a new pod waits, so that caches of DNS no longer have its old address."""
+
+
+class Manual(_Table, frozen=True, kw_only=True):
+    """The row of a plan in the table of docs/image-from-a-package.md, as Markdown."""
+
+    title: str = ""
+    one_pod: str
+    several_pods: str
+
+
+class Plan(_Table, frozen=True, kw_only=True):
+    """What is known about a public plan. The facts come from its folder in habitat-sh/core-plans."""
+
+    origin: str
+    names: Sequence[str]
+    """The packages that are built from the plan, or from a copy of it."""
+    min_version: int = 0
+    max_version: int | None = None
+    """These two limit the first number of the version. Both are inclusive."""
+    manual: Manual | None = None
+
+    requests: Mapping[str, str] = field(default_factory=dict)
+    """The resources that a small instance needs, with its Supervisor."""
+    shutdown_timeout: int | None = None
+    """The seconds that the service needs to stop, in a cluster or with the presets for new workloads."""
+    run_hook_lacks_exec: bool = False
+    """Whether the run hook dies of its signal, while the service is still stopping. It turns on RunHookWithoutExec."""
+    data_in_var: str = ""
+    """The folder of the service that has its data, if that is not its data folder. It turns on DataInVar."""
+    data_variable: str = ""
+    """The variable with which a manifest can move that data."""
+    cluster: Cluster | None = None
+    presets: Sequence[Preset] = ()
+
+    is_database: bool = False
+    """Whether the service keeps data, and replicates it in a leader group. Only such a plan has the keys below.
+
+    The controller then protects that data, and `kubectl apply` warns about manifests that risk it.
+    """
+    defect: str = ""
+    """What goes wrong in a leader group that runs the plan's own hooks, as a clause. It turns on LeaderPlanFails."""
+    remedy: str = ""
+    """How to get a working service despite the defect, as sentences."""
+    needs_empty_volume: bool = False
+    """Whether the service refuses to initialize a data folder that has the lost+found of a new file system."""
+    password_settings: Sequence[str] = ()
+    """The settings that have a password under the package's own hooks."""
+    durable_format: DurableFormat | None = None
+    leader: Setup = field(default_factory=Setup)
+
+    def covers(self, version: str) -> bool:
+        """Return whether a version is within the limits. A version that does not begin with a number always is."""
+        major = major_version(version)
+        return major is None or (self.min_version <= major and (self.max_version is None or major <= self.max_version))
+
+
+UNKNOWN_PLAN = Plan(origin="", names=())

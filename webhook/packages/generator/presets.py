@@ -1,0 +1,75 @@
+"""Choose the presets of a public plan that a workload gets, and fill in their variables.
+
+A preset such as compaction or a login could harm a workload that runs. So only a workload that is known to be new gets
+it unasked. An annotation then marks the workload, so that the next run prints the same manifest.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from dataclasses import replace
+
+from msgspec import structs
+
+from webhook.common.findings.links import DOCS_URL
+from webhook.common.objects.quantity import parse_quantity
+from webhook.common.plans.model import Preset, Variable, combine
+from webhook.common.text import join_names
+from webhook.packages.generator.existing import Existing, StoredWorkload
+from webhook.packages.generator.model import FROM_VARIABLE, WorkloadOptions
+from webhook.packages.generator.passwords import running_reference
+from webhook.packages.generator.setting_paths import flatten, parse_settings, split_path
+from webhook.packages.images.habitat.description import Description
+
+_SETTING = re.compile(r"\{\{cfg\.([\w.-]+)\}\}")
+
+
+def with_presets(workload: WorkloadOptions, existing: Existing) -> WorkloadOptions:
+    presets = _fitting_presets(workload, existing.workload)
+    is_wanted = workload.is_recommended or existing.is_new or existing.workload.has_recommended
+    return replace(
+        workload,
+        is_recommended=is_wanted and any(preset.for_new for preset in presets),
+        presets=combine(preset for preset in presets if is_wanted or not preset.for_new),
+    )
+
+
+def _fitting_presets(workload: WorkloadOptions, running: StoredWorkload) -> list[Preset]:
+    shapes = () if workload.leader else ("any", "cluster" if workload.cluster else "single")
+    return [p for p in workload.plan.presets if p.shape in shapes and not _is_overridden(p, workload, running)]
+
+
+def _is_overridden(preset: Preset, workload: WorkloadOptions, running: StoredWorkload) -> bool:
+    """Return whether the user has taken care of the preset's subject."""
+    if preset.unless_command and preset.unless_command in workload.ready_command:
+        return True
+    if not preset.unless_settings or any(running_reference(password, running) for password in preset.passwords):
+        return False
+    ours = {split_path(setting.path): setting.value for setting in preset.settings}
+    live = parse_settings(running.option("config"))
+    if running.has_recommended and not preset.passwords and ours.items() <= live.items():
+        return False
+    own = live | parse_settings(workload.config_flags)
+    sources = map(running.option, ("config-secret", "config-map", "config-from-env"))
+    return bool(workload.own_secret) or any(sources) or any(split_path(path) in own for path in preset.unless_settings)
+
+
+def preset_variables(description: Description, workload: WorkloadOptions) -> Iterator[Variable]:
+    """Yield the variables of the presets with their values, except those whose value is not known."""
+    settings = flatten(workload.effective_config(description))
+    for variable in workload.setup.variables:
+        value = _SETTING.sub(lambda match: str(settings.get(split_path(match[1]), FROM_VARIABLE)), variable.value)
+        if variable.storage_share and workload.storage:
+            value = str(int(min(parse_quantity(workload.storage) * variable.storage_share, variable.max_bytes)))
+        if variable.pod_field or variable.resource or (value and FROM_VARIABLE not in value):
+            yield structs.replace(variable, value=value)
+
+
+def preset_notes(workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
+    """Name the presets that the manifest lacks, because the workload runs or may run."""
+    withheld = [preset.for_new for preset in _fitting_presets(workload, existing.workload) if preset.for_new]
+    if withheld and not workload.is_recommended:
+        link = f"{DOCS_URL}/clustered-services.md#recommended-settings"
+        step = "to adopt that" if existing.workload else f"if {workload.name} is new, or has had that"
+        yield f"the manifest lacks {join_names(withheld)}, which new workloads get: {step}, add --recommended ({link})"
