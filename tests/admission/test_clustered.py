@@ -36,7 +36,7 @@ def codes(manifest, before=None):
         (clustered("acme/web", podManagementPolicy="OrderedReady"), ""),
         (clustered("core/etcd", OWN_FILE), ""),
         (clustered("core/etcd", NO_NAMES | {"config-map": "own"}), ""),
-        (clustered("core/etcd", NO_NAMES | {"config": "etcd-client-end = 1"}), "ClusterPlanFails"),
+        (clustered("core/etcd", NO_NAMES | {"config": "etcd-initial-cluster-token = 1"}), "ClusterPlanFails"),
         (clustered("core/etcd", OWN_FILE | {"data-volume": ""}), "ClusterPlanFails"),
         (clustered("core/etcd", OWN_FILE, pod=with_variables(CLUSTER_MEMBERS="web-0 web-1")), "ClusterPlanFails"),
         (clustered("core/rabbitmq", pod=with_variables(RABBITMQ_MNESIA_DIR="/hab/svc/rabbitmq/data/db")), ""),

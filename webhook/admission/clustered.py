@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
@@ -73,10 +74,13 @@ def _may_name_members_itself(
     members, config = variables.get(MEMBERS_VARIABLE), variables.get(config_variable(service))
     if members and "." not in members:
         return False  # These are the short names, which need habitat.sh/resolve-members.
-    if spec.get("hostNetwork") or container.get("envFrom") or not variables.keys().isdisjoint(cluster.member_variables):
+    if spec.get("hostNetwork") or not variables.keys().isdisjoint(cluster.member_variables):
+        return True
+    if container.get("envFrom") and cluster.member_variables:
         return True
     has_unseen_config = config == "" or any(path.startswith("/hab/user") for path in mounts_by_path(container))
-    return any(has_unseen_config or name in (config or "") for name in cluster.member_settings)
+    words = set(re.findall(r"\w[\w-]*", config or ""))
+    return any(has_unseen_config or name in words for name in cluster.member_settings)
 
 
 def clustering_of(reviewed: ReviewedWorkload) -> Clustering:

@@ -153,7 +153,7 @@ def _check_volume(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
     if edit.keeps_volume:
         paths = {mount.get("mountPath") for mount in sequence(edit.old.injected_container, "volumeMounts")}
         if var_folder(old.service) in paths and _keeps_var(edit.old, old) and not _keeps_var(edit.new, new):
-            yield {"setting": "the mount of var", "advice": edit.advice("run new with --keep-var, or undo it")}
+            yield {"setting": "the mount of var", "advice": edit.advice("if it has data, run new with --keep-var")}
         return
     changes = {
         PREFIX + "data-claim": old.options.data_claim != new.options.data_claim,

@@ -9,7 +9,8 @@ from typing import Any
 from webhook.admission.warnings import Detector, ReviewedWorkload
 from webhook.common.findings.apply_warnings import ApplyWarning
 from webhook.common.names.keys import LAUNCH_SCRIPT
-from webhook.common.objects.raw import annotations_of, mapping, string
+from webhook.common.objects.raw import annotations_of, mapping, objects, sequence, string
+from webhook.inject.annotations.options import Options
 from webhook.inject.ring_wait import MEMBERS_FILE, WAIT_SECONDS
 
 _START_SECONDS = 3
@@ -26,7 +27,11 @@ def _check_probe(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
         return
     name = "startupProbe" if reviewed.injected_container.get("startupProbe") else "livenessProbe"
     probe = mapping(reviewed.injected_container, name)
-    if not probe or record.has_created(name) or _needs_only_supervisor(probe, spec.options.http_port):
+    if (
+        not probe
+        or record.has_created(name)
+        or _needs_only_supervisor(probe, reviewed.injected_container, spec.options)
+    ):
         return
     delay, period, threshold = (_timing(probe, field) for field in _DEFAULTS)
     needed = WAIT_SECONDS + _START_SECONDS
@@ -34,9 +39,17 @@ def _check_probe(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
         yield {"probe": name, "threshold": threshold + math.ceil(needed / period)}
 
 
-def _needs_only_supervisor(probe: Mapping[str, Any], gateway_port: int) -> bool:
+def _needs_only_supervisor(probe: Mapping[str, Any], container: Mapping[str, Any], options: Options) -> bool:
+    """Return whether a probe passes while the service is down."""
+    if command := " ".join(map(str, sequence(mapping(probe, "exec"), "command"))):
+        asks_supervisor = "hab sup status" in command or f":{options.http_port}" in command
+        return asks_supervisor and not any(word in command for word in ("/health", "grep"))
     action = mapping(probe, "httpGet") or mapping(probe, "tcpSocket")
-    return action.get("port") in (gateway_port, "hab-http") and not string(action, "path").endswith("/health")
+    named = (
+        port.get("containerPort") for port in objects(container, "ports") if port.get("name", "") == action.get("port")
+    )
+    port = next(named, action.get("port"))
+    return port in (options.http_port, options.gossip_port) and not string(action, "path").endswith("/health")
 
 
 def _timing(probe: Mapping[str, Any], field: str) -> int:
