@@ -81,19 +81,25 @@ def test_prune_needs_only_its_namespace_for_a_ring_that_is_not_shared(api: FakeA
     assert api.run("ring", "prune", "--shared-rings=").stdout.count("deleted") == 2
 
 
+def led_by(**fields):
+    return {"leader": COPY | fields, "inSync": [COPY | fields]}
+
+
+@pytest.mark.parametrize("own", [("leader", COPY | {"since": EARLIER}), ("inSync", [COPY | {"since": EARLIER}])])
 @pytest.mark.parametrize(
-    ("other", "leader", "is_pruned"),
+    ("other", "group", "is_pruned"),
     [
-        (Ring("shop", "new"), COPY | {"since": LATER}, True),
-        (Ring("shop", "new"), COPY | {"since": EARLIER}, False),
-        (Ring("shop", "new"), COPY | {"since": LATER, "claim": "data-db-1"}, False),
-        (Ring("elsewhere", "new"), COPY | {"since": LATER}, False),
+        (Ring("shop", "new"), led_by(since=LATER), True),
+        (Ring("shop", "new"), led_by(since=EARLIER), False),
+        (Ring("shop", "new"), led_by(since=LATER) | {"inSync": []}, False),
+        (Ring("shop", "new"), led_by(since=LATER, claim="data-db-1"), False),
+        (Ring("elsewhere", "new"), led_by(since=LATER), False),
     ],
-    ids=["taken over", "only inherited", "another claim", "another team"],
+    ids=["taken over", "only inherited", "never Ready", "another claim", "another team"],
 )
-def test_claim_that_another_ring_has_taken_over_keeps_no_ring(api, other, leader, is_pruned):
-    api.update(record("leader", COPY | {"since": EARLIER}) | {CLAIM: {}})
-    text = json.dumps({"format": 1, "groups": {"db.default": {"leader": leader}}})
+def test_claim_that_another_ring_has_taken_over_keeps_no_ring(api, own, other, group, is_pruned):
+    api.update(record(*own) | {CLAIM: {}})
+    text = json.dumps({"format": 1, "groups": {"db.default": group}})
     successor = service.with_annotation(service.desired_service(other), service.LEADER_RECORDS, text)
     api.put("services", f"{other.namespace}/{other.service}", successor)
     assert ("deleted Service shop/habitat-ring-pr-1" in api.run("ring", "prune", "-A", "pr-1").stdout) == is_pruned

@@ -80,7 +80,7 @@ def test_options_that_do_not_fit_are_refused(options, new):
 
 def test_etcd_names_its_members_with_the_scheme_and_the_port_of_its_settings(new):
     printed = new("core/etcd", "--clustered", "--name=db", "--replicas=2")
-    script = printed.objects["ConfigMap"]["data"]["members.env"]
+    script = "curl() { false; }\n" + printed.objects["ConfigMap"]["data"]["members.env"]
     script += "echo $ETCD_INITIAL_CLUSTER $ETCD_INITIAL_ADVERTISE_PEER_URLS $ETCD_INITIAL_CLUSTER_TOKEN"
     env = variables(printed) | {"ETCD_NAME": "db-1", "ETCD_LISTEN_PEER_URLS": "http://10.0.0.1:99"}
     assert printed.container["env"][2]["valueFrom"]["fieldRef"]["fieldPath"] == "metadata.namespace"

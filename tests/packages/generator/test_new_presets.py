@@ -7,12 +7,14 @@ import pytest
 from testbed.processes.command_line import inject
 from tests.packages.generator.test_new_clustered import api, new, variables
 from webhook.common.plans.catalog import PLANS, parse_plan
+from webhook.common.plans.model import combine
 
 __all__ = ["api", "new"]
 
 SINGLE, CLUSTER = "--storage=1Gi", "--clustered"
 PACKAGES = {f"{plan.origin}/{plan.names[0]}": plan for plan in PLANS if plan.covers("1")}
 LINES = [(name, SINGLE) for name in PACKAGES] + [(name, CLUSTER) for name, plan in PACKAGES.items() if plan.cluster]
+STARTED = ',"name":"etcd-1","clientURLs":["https://10.0.0.1:2379"]'
 RISKY = {
     ("core/etcd", SINGLE): "ETCD_AUTO_COMPACTION_RETENTION",
     ("core/etcd", CLUSTER): "ETCD_AUTO_COMPACTION_RETENTION",
@@ -69,16 +71,47 @@ def test_quota_of_etcd_fits_its_volume(options, quota, new):
     assert variables(new("core/etcd", *options)).get("ETCD_QUOTA_BACKEND_BYTES") == quota
 
 
-def test_variables_for_etcdctl_follow_the_settings_and_break_no_readiness_command(new):
+def test_variables_for_etcdctl_follow_the_settings_and_break_no_readiness_command(new, api):
     line = ("core/etcd", '--config=etcd-http-proto = "http"\netcd-client-end = 99')
-    assert variables(new(*line))["ETCDCTL_ENDPOINTS"] == "http://$(POD_IP):99"
+    assert variables(new(*line).apply(api))["ETCDCTL_ENDPOINTS"] == "http://$(MEMBER_NAME):99"
+    assert variables(new(line[0], line[1] + "9"))["ETCDCTL_ENDPOINTS"] == "http://$(MEMBER_NAME):999"
     assert "ETCDCTL_" not in new(*line, "--ready-command=etcdctl --endpoints=a endpoint health").text
+
+
+@pytest.mark.parametrize("option", ["--offline", "--name=a", "--config=server.mode=false"])
+def test_consul_that_may_be_no_single_new_server_stays_as_it_is(option, new, api):
+    for _ in ("new", "running"):
+        printed = new("core/consul", "--config=ports.http=8500", option).apply(api)
+        assert ("env" in printed.container, "expect" in printed.text) == (False, False)
+
+
+@pytest.mark.parametrize(
+    ("has_data", "member", "exit_code"),
+    [(False, "", 0), (False, ',"name":"etcd-1"', 0), (False, STARTED, 1), (True, STARTED, 0)],
+    ids=["added", "first start", "lost volume", "restart"],
+)
+def test_member_of_etcd_that_has_lost_its_data_does_not_start(has_data, member, exit_code, tmp_path):
+    if has_data:
+        (tmp_path / "member/wal").mkdir(parents=True)
+    script = 'curl() { echo "$RESPONSE"; }; sleep() { :; }\n' + PACKAGES["core/etcd"].presets[0].files["members.env"]
+    env = {"ETCD_NAME": "etcd-1", "ETCD_DATA_DIR": str(tmp_path), "CLUSTER_MEMBERS": "etcd-0 etcd-1"}
+    env["RESPONSE"] = f'[{{"id":1,"peerURLs":["https://etcd-1:2380"]{member}}}]'
+    assert subprocess.run(["/bin/sh", "-c", script], env=env).returncode == exit_code
+
+
+def test_variables_for_rabbitmq_keep_the_folder_of_its_code(tmp_path):
+    (tmp_path / "env").write_text(f"export RABBITMQ_HOME={tmp_path} HOME={tmp_path}")  # As in the plan's config/env.
+    script = combine(PACKAGES["core/rabbitmq"].presets).files["rabbitmq.env"]
+    script = script.replace("/hab/svc/rabbitmq/config", str(tmp_path)) + "echo $RABBITMQ_HOME $HOME"
+    output = subprocess.check_output(["/bin/sh", "-c", script], env={"RABBITMQ_HOME": "/code"}, text=True)
+    assert output == f"/code {tmp_path}\n"
 
 
 def test_ports_between_members_are_declared_but_not_offered_to_clients(new):
     printed = new("core/rabbitmq", CLUSTER)
     assert [port["containerPort"] for port in printed.container["ports"]] == [7000, 4369, 25672]
     assert printed.text.count(" port: 4369") == 1
+    assert "4369" not in new("core/rabbitmq", CLUSTER, "--offline").text
 
 
 @pytest.mark.parametrize(("size", "advice"), [("2Gi", ["--cascade=orphan"]), ("1024Mi", []), ("1M", ["cannot shrink"])])
@@ -88,9 +121,10 @@ def test_other_size_of_volumes_gets_a_note(size, advice, new, api):
     assert [text for text in ("--cascade=orphan", "cannot shrink") if text in notes] == advice
 
 
-@pytest.mark.parametrize(("is_default", "is_printed"), [("false", True), ("true", False), (None, True)])
+@pytest.mark.parametrize(("is_default", "is_printed"), [("false", True), ("true", False), (None, False)])
 def test_claims_without_their_stateful_set_keep_their_class(is_default, is_printed, new, api):
     api["persistentvolumeclaims"] = [{"metadata": {"name": "data-ledger-0"}, "spec": {"storageClassName": "fast"}}]
     annotations = {"storageclass.kubernetes.io/is-default-class": is_default}
     api["storageclasses/fast"] = {"metadata": {"annotations": annotations}} if is_default else 403
-    assert ("storageClassName: fast" in new("acme/ledger", SINGLE).text) == is_printed
+    printed = new("acme/ledger", SINGLE)
+    assert ("storageClassName: fast" in printed.text, '"fast"' in printed.notes) == (is_printed, is_default != "true")

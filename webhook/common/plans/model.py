@@ -113,6 +113,8 @@ class Preset(Setup, frozen=True, kw_only=True):
     """`cluster` is a workload with --clustered, and `single` is one without it."""
     for_new: str = ""
     """If the preset could harm a workload that runs, this names it for a note. It then needs --recommended there."""
+    is_for_whole_group: bool = False
+    """Whether it would harm a group of several workloads. With --name, even a new workload then needs --recommended."""
     unless_settings: Sequence[str] = ()
     """The preset is left out if the user sets one of these, or has a configuration file that may."""
     unless_command: str = ""
@@ -146,7 +148,7 @@ class Cluster(_Table, frozen=True, kw_only=True):
     separator: str = " "
     """These two say how the variable with the members spells and joins their host names."""
     ports: Mapping[str, int] = field(default_factory=dict)
-    """The TCP ports between the members that the package does not declare, by name."""
+    """The TCP ports between the members that the package does not declare, by name. Only new clusters get them."""
     start_delay: int = 0
     """The seconds for which a new pod waits, so that caches of DNS no longer have its old address."""
 

@@ -6,7 +6,7 @@ The controller cannot do this. It may not delete Secrets, and it keeps the Servi
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
@@ -111,7 +111,8 @@ def _obstacles(client: Client, ring: Ring, objects: list[RingObject], scope: Sco
     text = annotations_of(none_on_status(lambda: client.get(path), 404) or {}).get(service.LEADER_RECORDS, "")
     if not record.is_readable(text):
         yield "this version cannot read its record of who has the data"
-    recorded = {claim: time for claim, time in _recorded_claims(text).items() if _claim_exists(client, *claim)}
+    times = _recorded_claims(record.from_text(text).values())
+    recorded = {claim: time for claim, time in times.items() if _claim_exists(client, *claim)}
     taken_over = set(_claims_with_later_record(client, ring, recorded, scope)) if recorded else set()
     if claims := ["/".join(claim) for claim in sorted(recorded.keys() - taken_over)]:
         yield (
@@ -120,23 +121,29 @@ def _obstacles(client: Client, ring: Ring, objects: list[RingObject], scope: Sco
         )
 
 
-def _recorded_claims(text: str) -> dict[_Claim, float]:
-    """Return the claims that a ring's records name, each with the time when its group got its last leader."""
-    groups = sorted(record.from_text(text).values(), key=lambda group: group.led_since)
-    copies = ((copy, group) for group in groups for copy in (group.leader, *group.in_sync, *group.behind) if copy)
-    return {(copy.namespace, copy.claim): group.led_since for copy, group in copies if copy.claim}
+def _recorded_claims(groups: Iterable[record.Record]) -> dict[_Claim, float]:
+    """Return the claims that records name, each with the time when its group got its last leader, or else a copy."""
+    times: dict[_Claim, float] = {}
+    for group in groups:
+        copies = [copy for copy in (group.leader, *group.in_sync, *group.behind) if copy]
+        time = group.led_since or max((copy.since for copy in copies), default=0.0)
+        for claim in {(copy.namespace, copy.claim) for copy in copies if copy.claim}:
+            times[claim] = max(time, times.get(claim, 0.0))
+    return times
 
 
 def _claims_with_later_record(
     client: Client, ring: Ring, recorded: Mapping[_Claim, float], scope: Scope
 ) -> Iterator[_Claim]:
-    """Yield the claims whose group has had a leader in another ring since. An inherited record is no later."""
+    """Yield the claims whose group has had a Ready leader in another ring since. An inherited record is no later."""
     path = collection_path("/api/v1", "services", scope.namespace)
     for raw in list_objects(client, path, "=".join(service.MANAGED_BY), metadata_only=True):
         other = service.ring_of(raw)
         if other is None or other == ring:
             continue
-        for claim, time in _recorded_claims(annotations_of(raw).get(service.LEADER_RECORDS, "")).items():
+        groups = record.from_text(annotations_of(raw).get(service.LEADER_RECORDS, "")).values()
+        started = (group for group in groups if group.leader and group.in_sync and not group.moved_from)
+        for claim, time in _recorded_claims(started).items():
             namespace, _ = claim
             may_join = other.namespace == namespace or str(other) in rings_shared_with(
                 scope.shared_rings or (), namespace

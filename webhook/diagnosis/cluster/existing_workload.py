@@ -71,6 +71,7 @@ def _read(client: Client, scope: str, name: str, *, has_claims: bool, secret_nam
         if has_claims and not existing.workload and (claims := _claims(client, namespace, name)):
             existing.has_orphaned_claims = True
             existing.storage_class = _read_storage_class(client, namespace, claims[0])
+            existing.has_default_class = _is_default_class(client, existing.storage_class)
             existing.workload = _read_orphan(client, namespace, name, len(claims))
             existing.has_only_claims = not existing.workload
             existing.doubt = "" if existing.workload else f"the claim {claims[0]} exists without its StatefulSet"
@@ -126,17 +127,22 @@ def _claims(client: Client, namespace: str, name: str) -> list[str]:
 
 
 def _read_storage_class(client: Client, namespace: str, claim: str) -> str | None:
-    """Return the class of a claim, or None if the API server may only have filled in its default."""
+    """Return the class of a claim, if it has one."""
     with _reading(client, "list PersistentVolumeClaims"):  # The command needs no permission to get a claim.
         claims = list_objects(client, collection_path("/api/v1", "persistentvolumeclaims", namespace))
         spec = next((mapping(item, "spec") for item in claims if item["metadata"]["name"] == claim), {})
     name: str | None = spec.get("storageClassName")
-    if name:
-        with suppress(_UnreadableError), _reading(client, f"get StorageClass {name}"):
-            found = none_on_status(lambda: client.get(path_to("/apis/storage.k8s.io/v1/storageclasses", name)), 404)
-            if annotations_of(found or {}).get("storageclass.kubernetes.io/is-default-class") == "true":
-                return None
     return name
+
+
+def _is_default_class(client: Client, name: str | None) -> bool | None:
+    """Return whether a claim gets this class without asking for it, or None if the class cannot be read."""
+    if not name:
+        return name is None
+    with suppress(_UnreadableError), _reading(client, f"get StorageClass {name}"):
+        found = none_on_status(lambda: client.get(path_to("/apis/storage.k8s.io/v1/storageclasses", name)), 404)
+        return annotations_of(found or {}).get("storageclass.kubernetes.io/is-default-class") == "true"
+    return None
 
 
 def _read_orphan(client: Client, namespace: str, name: str, claims: int) -> StoredWorkload:

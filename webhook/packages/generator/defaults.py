@@ -82,7 +82,7 @@ def complete(
         ready_command=workload.ready_command or ("" if has_own_probe else workload.setup.ready_command),
         has_own_probe=has_own_probe,
         variables=(*workload.variables, *preset_variables(description, workload)),
-        storage_class=existing.storage_class,
+        storage_class=existing.storage_class if existing.has_default_class is False else None,
         plan_annotations={
             name: running.option(name.removeprefix(PREFIX)) or value
             for name, value in shape_annotations(description, workload, running).items()

@@ -159,7 +159,9 @@ class Existing:
     has_only_claims: bool = False
     """Whether it is certain that the pods were deleted with that StatefulSet."""
     storage_class: str | None = None
-    """The class of those claims, unless a new claim would get it by default."""
+    """The class of those claims."""
+    has_default_class: bool | None = True
+    """Whether a new claim would get that class by default, or None if that is not known."""
     secret: StoredData = field(default_factory=StoredData)
     """The Secret for the passwords."""
     config: StoredData = field(default_factory=StoredData)

@@ -271,7 +271,9 @@ def named_ports(description: Description, workload: WorkloadOptions) -> list[Nam
 
 def member_ports(workload: WorkloadOptions, declared: Sequence[NamedPort]) -> list[NamedPort]:
     """Return the further ports on which only the members of a cluster connect to each other."""
-    ports, numbers = workload.cluster.ports if workload.cluster else {}, {port.number for port in declared}
+    # A running cluster may have them under other names, which would be a conflict in a server-side apply.
+    ports = workload.cluster.ports if workload.cluster and workload.is_recommended else {}
+    numbers = {port.number for port in declared}
     return [
         NamedPort(name, number, "TCP", is_disabled=False) for name, number in ports.items() if number not in numbers
     ]

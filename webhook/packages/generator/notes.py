@@ -47,7 +47,7 @@ def remaining_steps(
         yield "the pods start only if you accept Chef's license: add --accept-license"
     yield from cluster_notes(description, workload)
     yield from var_notes(description, workload, existing)
-    yield from _size_notes(workload, existing)
+    yield from _volume_notes(workload, existing)
     yield from preset_notes(workload, existing)
     yield from bind_notes(description, workload)
     yield from discovery_notes(description, workload, existing.workload)
@@ -82,7 +82,12 @@ def remaining_steps(
         yield f"{description.package} runs its service as root, and may not work with --restricted"
 
 
-def _size_notes(workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
+def _volume_notes(workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
+    if workload.storage and not existing.has_default_class:
+        where = (
+            "this manifest, unless it is the default" if workload.storage_class is None else "a manifest from --offline"
+        )
+        yield f'the claims of {workload.name} have storageClassName: "{existing.storage_class}". Add that to {where}'
     size = existing.workload.storage
     if size and parse_quantity(workload.storage) > parse_quantity(size):
         yield (

@@ -24,6 +24,7 @@ from webhook.packages.generator.manifest import is_printed_probe
 from webhook.packages.generator.model import WorkloadOptions, named_ports
 from webhook.packages.generator.mounts import HOOKS_FOLDER
 from webhook.packages.generator.passwords import running_reference
+from webhook.packages.generator.presets import outdated_variables
 from webhook.packages.generator.settings import LAST_CONFIG_FLAGS
 from webhook.packages.generator.var_folder import has_var_mount, var_mount
 from webhook.packages.generator.workload_fields import FieldPath, Fields, join_workload, split_workload
@@ -132,6 +133,7 @@ def _command_fields(
     yield _REPLICAS
     if workload.cluster:
         yield from ((*container, "env", name) for name in (SIZE_VARIABLE, MEMBERS_VARIABLE))
+    yield from ((*container, "env", name) for name in outdated_variables(workload, running))
     yield from map(_option, ("service", "group", "topology", "bind", "config-secret"))
     yield from (path for path in (_option("package"), _option("data-volume")) if path in printed)
     architecture = (*_POD, "nodeSelector", "kubernetes.io/arch")

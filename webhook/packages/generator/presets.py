@@ -7,7 +7,7 @@ it unasked. An annotation then marks the workload, so that the next run prints t
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from msgspec import structs
@@ -27,7 +27,8 @@ _SETTING = re.compile(r"\{\{cfg\.([\w.-]+)\}\}")
 
 def with_presets(workload: WorkloadOptions, existing: Existing) -> WorkloadOptions:
     presets = _fitting_presets(workload, existing.workload)
-    is_wanted = workload.is_recommended or existing.is_new or existing.workload.has_recommended
+    is_harmless = existing.is_new and not _may_split_group(presets, workload)
+    is_wanted = workload.is_recommended or is_harmless or existing.workload.has_recommended
     return replace(
         workload,
         is_recommended=is_wanted and any(preset.for_new for preset in presets),
@@ -38,6 +39,10 @@ def with_presets(workload: WorkloadOptions, existing: Existing) -> WorkloadOptio
 def _fitting_presets(workload: WorkloadOptions, running: StoredWorkload) -> list[Preset]:
     shapes = () if workload.leader else ("any", "cluster" if workload.cluster else "single")
     return [p for p in workload.plan.presets if p.shape in shapes and not _is_overridden(p, workload, running)]
+
+
+def _may_split_group(presets: Sequence[Preset], workload: WorkloadOptions) -> bool:
+    return workload.name not in workload.plan.names and any(preset.is_for_whole_group for preset in presets)
 
 
 def _is_overridden(preset: Preset, workload: WorkloadOptions, running: StoredWorkload) -> bool:
@@ -66,10 +71,26 @@ def preset_variables(description: Description, workload: WorkloadOptions) -> Ite
             yield structs.replace(variable, value=value)
 
 
+def outdated_variables(workload: WorkloadOptions, running: StoredWorkload) -> Iterator[str]:
+    """Yield the variables that an earlier run has derived from settings, and the others of their preset."""
+
+    def is_as_printed(variable: Variable) -> bool:
+        pattern = r"\w+".join(map(re.escape, _SETTING.split(variable.value)[::2]))
+        return bool(variable.value and re.fullmatch(pattern, running.variable(variable.name).get("value", "")))
+
+    for preset in workload.plan.presets:
+        printed = list(filter(is_as_printed, preset.variables))
+        if any(_SETTING.search(variable.value) for variable in printed):
+            yield from (variable.name for variable in printed)
+
+
 def preset_notes(workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
     """Name the presets that the manifest lacks, because the workload runs or may run."""
-    withheld = [preset.for_new for preset in _fitting_presets(workload, existing.workload) if preset.for_new]
+    presets = _fitting_presets(workload, existing.workload)
+    withheld = [preset.for_new for preset in presets if preset.for_new]
     if withheld and not workload.is_recommended:
         link = f"{DOCS_URL}/clustered-services.md#recommended-settings"
         step = "to adopt that" if existing.workload else f"if {workload.name} is new, or has had that"
-        yield f"the manifest lacks {join_names(withheld)}, which new workloads get: {step}, add --recommended ({link})"
+        if _may_split_group(presets, workload):
+            step = f"if {workload.name} is the only workload of its group"
+        yield f"the manifest lacks {join_names(withheld)}: {step}, add --recommended ({link})"
