@@ -135,10 +135,19 @@ def risks(documents: list[dict[str, Any]], api: FakeApiServer) -> set[str]:
     return found & RISKS
 
 
+def warnings_about_two_more_pods(source: str) -> list[str]:
+    if "--clustered" in source:
+        size = 4 if "--replicas 4" in source else 3
+        advice = "also add or remove these members with the service's own tools"
+        return [f"replicas changes from {size} to {size + 2}: {advice}"]
+    if "new core/rabbitmq" in source:
+        return ["core/rabbitmq forms no cluster that lasts in these pods: create one with new --clustered"]
+    return []
+
+
 @pytest.mark.parametrize("name", SOURCES)
 def test_manifest_gets_no_warning_and_has_no_risk(name: str, api: FakeApiServer) -> None:
-    scaling = "replicas changes from 3 to 5: also add or remove these members with the service's own tools"
-    assert warnings_at_apply(manifest(name)) == ([scaling] if "--clustered" in SOURCES[name] else [])
+    assert warnings_at_apply(manifest(name)) == warnings_about_two_more_pods(SOURCES[name])
     strict = inject(manifest(name), "-o", "report", "--strict", "--shared-rings=shared.habitat-infra")
     assert strict.exit_code == 0, strict.output
     assert risks(in_shop(name), api) == set()
@@ -177,8 +186,8 @@ def test_redis_group_replicates_and_refuses_writes_when_cut_off(name: str) -> No
     """An example has the readiness command with which `make test-services` measures, and `new` has that of the plan."""
     template = next(document["spec"]["template"] for document in in_shop(name) if document["kind"] in WORKLOADS)
     annotations, [container] = template["metadata"]["annotations"], template["spec"]["containers"]
-    config = tomllib.loads(annotations["habitat.sh/config"])
-    assert config["min-slaves-to-write"] == 1
+    config = tomllib.loads(annotations.get("habitat.sh/config", ""))
+    assert config.get("min-slaves-to-write") == (None if "--replicas 1 " in SOURCES[name] else 1)
     assert config.get("protected-mode") == "no" or "habitat.sh/config-secret" in annotations
     plan = find_plan("core/redis")
     assert plan is not None
