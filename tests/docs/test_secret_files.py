@@ -11,7 +11,7 @@ import pytest
 
 from testbed.manual.page import DOCS, commands
 
-SAVES_SECRET = re.compile(r"\bget secrets?\b.* > (?P<file>\S+)$")
+SAVES_SECRET = re.compile(r"\bget secrets?\b.* > (?P<file>[^\s)]+)\)?$")
 SECTIONS = {
     f"{page.name}, {title}": lines
     for page in sorted(DOCS.glob("*.md"))
