@@ -41,5 +41,5 @@ def write_archive(path: Path) -> None:
     environment = [f"{entry}:/bin" if entry.startswith("PATH=") else entry for entry in base.config["config"]["Env"]]
     settings = {"Env": environment, "Entrypoint": ["/init.sh"], "Cmd": ["run", "core/redis"], "WorkingDir": "/tmp"}
     with tempfile.TemporaryDirectory(prefix="habitat-node-") as folder, path.open("wb") as output:
-        layer = busybox.write_layer(Path(folder, "layer.tar"), {}, contents)
+        layer = busybox.write_layer(Path(folder, "layer.tar"), {"tmp": 0o1777}, contents)
         archive.write_archive(Image([*base.layers, layer], {**base.config, "config": settings}), NAME, output)
