@@ -135,7 +135,7 @@ def uses_data_folder(text: str, service: str) -> bool:
 
 
 def names_data_folder(text: str, service: str) -> bool:
-    """Return whether a text refers to the data folder by the folder's own variable, or by its full path."""
+    """Return whether a template or a setting names the data folder by its variable, or by its full path."""
     return any("svc_data_path" in line or f"/hab/svc/{service}/data" in line for line in _effective_lines(text))
 
 
