@@ -84,6 +84,7 @@ def run_new(line: str) -> Result:
         builder.publish("core/postgresql15/15.8/20261102120000", "pkg_exposes=(port)", "port = 5432", (5432,))
         builder.publish("core/etcd/3.4.0/20261102120000", "pkg_exposes=(port)", "port = 2379", (2379,))
         builder.publish("core/consul/1.10.4/20261102120000", "pkg_exposes=(port)", "port = 8500", (8500,))
+        builder.publish("core/elasticsearch/6.8.23/20261102120000", "pkg_exposes=(port)", "port = 9200", (9200,))
         builder.publish("core/rabbitmq/3.11.11/20261102120000", "pkg_exposes=(port)", "port = 5672", (5672,))
         builder.publish("acme/web/1.0.0/20261102120000", WEB_PLAN, "port = 8080\nworkers = 2", (8080,))
         result = run(*words[:end], "--offline", HAB_BLDR_URL=builder.url)

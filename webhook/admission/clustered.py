@@ -96,8 +96,8 @@ def _has_fixed_members(reviewed: ReviewedWorkload) -> bool:
     spec = reviewed.outcome.spec
     if spec is None or spec.options.resolve_members != "true" or reviewed.workload.kind != "StatefulSet":
         return False
-    is_known = reviewed.protection is not None and reviewed.protection.plan.cluster is not None
-    return is_known or MEMBERS_VARIABLE in _variables(reviewed.container)
+    cluster = reviewed.protection.plan.cluster if reviewed.protection else None
+    return bool(cluster and cluster.defect) or MEMBERS_VARIABLE in _variables(reviewed.container)
 
 
 def _check_data_in_var(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:

@@ -19,8 +19,8 @@ DATA, VAR, COMPOSED = "{{pkg.svc_data_path}}", "{{pkg.svc_var_path}}", "{{pkg.sv
 
 @pytest.fixture
 def new(api, depot):
-    def new(package, *options, template=DATA):
-        ident = f"{package}/1.0.0/20261201000000"
+    def new(package, *options, template=DATA, version="6.8.0"):
+        ident = f"{package}/{version}/20261201000000"
         files = {"default.toml": "port = 7000", "config/settings": "{{toToml cfg}}" + template}
         hart = depot.origins.package(ident, SERVICE | files, EXPOSES="7000", EXPORTS="port=port")
         line = ("new", hart, "--builder", depot.url, "--accept-license", "--kubeconfig", api.kubeconfig, "-n", "shop")

@@ -11,9 +11,11 @@ import pytest
 from testbed.compatibility.workloads import LINES, builder_for_lines
 from testbed.processes.command_line import parse_yaml_stream, run
 from testbed.servers.apiserver import fake_api_server
+from webhook.packages.generator.headless_service import GENERATED
 from webhook.packages.hooks import hook_files
 
 REDIS, POSTGRESQL, WEB = LINES["redis"], LINES["postgresql13"][:-2], LINES["web"]
+WORKER = ("acme/worker", "--storage=1Gi")
 DURABLE = '--config=appendonly = "yes"'
 
 
@@ -444,3 +446,33 @@ def test_only_objects_with_shell_variables_are_marked_for_flux(line, new):
     for document in parse_yaml_stream(new(*line, "--secret=own").text):
         marker = document["metadata"].get("annotations", {}).get("kustomize.toolkit.fluxcd.io/substitute")
         assert marker == ("disabled" if "${" in json.dumps(document) else None)
+
+
+def test_stateful_set_without_a_port_gets_a_headless_service_also_while_it_runs(new, api):
+    old = new(*WORKER, "--offline").apply(api)
+    assert "Service" not in old.objects
+    assert "--recommended, or run: kubectl create service clusterip worker --clusterip=None" in old.notes
+    assert "Service" in new(*WORKER, "--offline", "--recommended").objects
+    for _ in ("absent", "ours"):
+        objects = new(*WORKER).apply(api).objects
+        assert objects["StatefulSet"]["spec"] == old.objects["StatefulSet"]["spec"]
+        assert objects["Service"]["metadata"]["name"] == objects["StatefulSet"]["spec"]["serviceName"]
+        assert objects["Service"]["spec"] == {"clusterIP": "None", "selector": {"app": "worker"}}
+
+
+@pytest.mark.parametrize(
+    "responses",
+    [
+        {"services/worker": {"spec": {"clusterIP": "None"}}},
+        {"services/worker": {"metadata": {"annotations": {GENERATED: "true"}}, "spec": {"ports": [{"port": 1}]}}},
+        {"services/worker": 403},
+        {"v1/services": [{"metadata": {"name": "worker", "namespace": "other"}}]},
+    ],
+)
+def test_service_that_may_be_of_the_user_is_left_alone(responses, new, api):
+    api.update(responses)
+    assert list(new(*WORKER).objects) == ["StatefulSet"]
+
+
+def test_headless_service_ties_no_new_workload_to_a_namespace(new):
+    assert "namespace" not in new(*WORKER).objects["Service"]["metadata"]

@@ -97,7 +97,7 @@ def test_plan_applies_to_its_versions_and_sets_tables(builder: FakeBuilder, monk
     text = """
         origin = "acme"
         names = ["mysql"]
-        min_version = 5
+        min_version = [5]
         max_version = 5
         is_database = true
         [leader]

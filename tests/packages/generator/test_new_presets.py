@@ -12,12 +12,14 @@ from webhook.common.plans.model import combine
 __all__ = ["api", "new"]
 
 SINGLE, CLUSTER = "--storage=1Gi", "--clustered"
-PACKAGES = {f"{plan.origin}/{plan.names[0]}": plan for plan in PLANS if plan.covers("1")}
+PACKAGES = {f"{plan.origin}/{plan.names[0]}": plan for plan in PLANS if plan.covers("6.8.0")}
 LINES = [(name, SINGLE) for name in PACKAGES] + [(name, CLUSTER) for name, plan in PACKAGES.items() if plan.cluster]
 STARTED = ',"name":"etcd-1","clientURLs":["https://10.0.0.1:2379"]'
 RISKY = {
     ("core/etcd", SINGLE): "ETCD_AUTO_COMPACTION_RETENTION",
     ("core/etcd", CLUSTER): "ETCD_AUTO_COMPACTION_RETENTION",
+    ("core/elasticsearch", SINGLE, '--config=network.host = "0.0.0.0"'): "allow_mmap",
+    ("core/elasticsearch", CLUSTER, '--config=network.host = "0.0.0.0"'): "${CLUSTER_QUORUM}",
     ("core/consul", SINGLE): 'expect = "1"',
     ("core/rabbitmq", SINGLE): "default_pass",
     ("core/rabbitmq", CLUSTER): "total_memory_available_override_value",

@@ -33,6 +33,7 @@ from webhook.packages.generator.flags import (
     workload_options,
 )
 from webhook.packages.generator.generate import generate
+from webhook.packages.generator.headless_service import needs_headless_service
 from webhook.packages.generator.model import (
     WorkloadOptions,
     setup_of,
@@ -163,8 +164,8 @@ Exit status:
     "--recommended",
     "is_recommended",
     is_flag=True,
-    help="Add the settings for etcd, Consul, and RabbitMQ that could disturb a running workload, such as compaction or "
-    "a login.  [default: if the workload is known to be new, or has them]",
+    help="Add the settings that could disturb a running workload, such as compaction, a login, or a headless "
+    "Service.  [default: if the workload is known to be new, or has them]",
 )
 @click.option("--package-hooks", is_flag=True, help="Keep the package's own hooks in a PostgreSQL leader group.")
 @click.option("--restricted", is_flag=True, help="Run without root, as the Pod Security Standard restricted requires.")
@@ -215,7 +216,7 @@ def new(*, defaults: bool, force: bool, offline: bool, **values: Any) -> None:
         workload = workload_options(description, source=source, plan=plan, **values)
     except FlagError as error:
         raise click.UsageError(str(error)) from None
-    existing = Existing() if offline else _read_existing(workload, kubeconfig, context)
+    existing = Existing() if offline else _read_existing(description, workload, kubeconfig, context)
     if workload.leader:
         with package_errors():
             obstacle = restart_delay_obstacle(description, workload.image, _supervisor_sources(package_flags))
@@ -231,7 +232,9 @@ def new(*, defaults: bool, force: bool, offline: bool, **values: Any) -> None:
     note(*remaining_steps(description, workload, existing, is_offline=offline), *manifest.edit_notes, *cluster_notes)
 
 
-def _read_existing(workload: WorkloadOptions, kubeconfig: Path | None, context: str) -> Existing:
+def _read_existing(
+    description: Description, workload: WorkloadOptions, kubeconfig: Path | None, context: str
+) -> Existing:
     """Return what the cluster has of a workload. Raises CommandError if that is unknown, and data depends on it."""
     may_have_passwords = any(setup.passwords for setup in (workload.setup, *workload.plan.presets))
     secret_name = workload.secret_name if may_have_passwords else workload.own_secret
@@ -242,6 +245,7 @@ def _read_existing(workload: WorkloadOptions, kubeconfig: Path | None, context: 
         workload.name,
         has_claims=workload.has_claims,
         secret_name=secret_name,
+        reads_service=needs_headless_service(description, workload),
     )
     if existing.failure and workload.has_state:
         raise CommandError(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Literal
 
@@ -26,7 +27,7 @@ class Setting(_Table, frozen=True, kw_only=True):
     reason: str
     """The clause that explains the setting in the manifest."""
     is_essential: bool = False
-    """Whether the members of a cluster find each other only with this value."""
+    """Whether the service, or its cluster, fails with another value."""
     min_replicas: int = 0
     max_replicas: float = math.inf
 
@@ -68,7 +69,10 @@ class Variable(_Table, frozen=True, kw_only=True):
 
     name: str
     value: str = ""
-    """The text, in which `{{cfg.PATH}}` stands for a setting. If that is not known, the variable is left out."""
+    """The text, in which `{{cfg.PATH}}` stands for a setting. If that is not known, the variable is left out.
+
+    `{{cluster.service}}` stands for the headless Service, and `{{cluster.quorum}}` for the majority of the members.
+    """
     pod_field: str = ""
     resource: str = ""
     """These two take the value from Kubernetes' downward API, such as status.podIP or limits.memory."""
@@ -116,7 +120,7 @@ class Preset(Setup, frozen=True, kw_only=True):
     is_for_whole_group: bool = False
     """Whether it would harm a group of several workloads. With --name, even a new workload then needs --recommended."""
     unless_settings: Sequence[str] = ()
-    """The preset is left out if the user sets one of these, or has a configuration file that may."""
+    """The preset is left out if the user sets one of these, or has a configuration file or a bind that may."""
     unless_command: str = ""
     """The preset is left out if the user's readiness command has this word."""
 
@@ -167,13 +171,18 @@ class Plan(_Table, frozen=True, kw_only=True):
     origin: str
     names: Sequence[str]
     """The packages that are built from the plan, or from a copy of it."""
-    min_version: int = 0
+    min_version: tuple[int, ...] = ()
+    """The first numbers of the oldest version."""
     max_version: int | None = None
-    """These two limit the first number of the version. Both are inclusive."""
+    """The first number of the newest version."""
     manual: Manual | None = None
 
     requests: Mapping[str, str] = field(default_factory=dict)
     """The resources that a small instance needs, with its Supervisor."""
+    heap_setting: str = ""
+    """The setting with the size of the Java heap, from which the request for memory follows."""
+    required_setting: str = ""
+    """No pod serves without this setting. So a command that lacks it gets all presets, also if it reads no cluster."""
     shutdown_timeout: int | None = None
     """The seconds that the service needs to stop, in a cluster or with the presets for new workloads."""
     run_hook_lacks_exec: bool = False
@@ -204,7 +213,10 @@ class Plan(_Table, frozen=True, kw_only=True):
     def covers(self, version: str) -> bool:
         """Return whether a version is within the limits. A version that does not begin with a number always is."""
         major = major_version(version)
-        return major is None or (self.min_version <= major and (self.max_version is None or major <= self.max_version))
+        numbers = tuple(map(int, re.findall("[0-9]{1,9}", version)))
+        return major is None or (
+            self.min_version <= numbers and (self.max_version is None or major <= self.max_version)
+        )
 
 
 UNKNOWN_PLAN = Plan(origin="", names=())

@@ -32,7 +32,14 @@ class _NoConnectionError(Exception):
 
 
 def read_existing(
-    kubeconfig: Path | None, context: str, namespace: str, name: str, *, has_claims: bool, secret_name: str
+    kubeconfig: Path | None,
+    context: str,
+    namespace: str,
+    name: str,
+    *,
+    has_claims: bool,
+    secret_name: str,
+    reads_service: bool,
 ) -> Existing:
     """Read as much as the user may. Raises CommandError if the API server fails, because a retry would know more.
 
@@ -45,9 +52,12 @@ def read_existing(
         return Existing(failure=str(error) if is_named or not _has_no_cluster(error) else "")
     with closing(client):
         try:
-            return _read(client, namespace, name, has_claims=has_claims, secret_name=secret_name)
+            existing = _read(client, namespace, name, has_claims=has_claims, secret_name=secret_name)
+            if reads_service:
+                existing.service = _read_service(client, existing, name, has_scope=bool(namespace))
         except _NoConnectionError as error:
             return Existing(is_unreadable=True, doubt=str(error), failure=str(error))
+    return existing
 
 
 def _has_no_cluster(error: ConfigError) -> bool:
@@ -168,6 +178,16 @@ def _may_exist_elsewhere(client: Client, name: str) -> bool:
         has_workload = any(name in _names(client, "/apis/apps/v1", kind, "") for kind in ("StatefulSet", "Deployment"))
         return has_workload or bool(_claims(client, "", name))
     return True
+
+
+def _read_service(client: Client, existing: Existing, name: str, *, has_scope: bool) -> Mapping[str, Any] | None:
+    """Return None without permission, or if the manifest may go to another namespace that has such a Service."""
+    with suppress(_UnreadableError):
+        service = _get(client, "/api/v1", existing.namespace, "Service", name)
+        may_go_elsewhere = existing.is_new and not has_scope
+        if service or not (may_go_elsewhere and name in _names(client, "/api/v1", "Service", "")):
+            return service
+    return None
 
 
 def _read_data(client: Client, namespace: str, kind: str, name: str) -> StoredData:

@@ -78,6 +78,7 @@ def with_members(workload: WorkloadOptions, running: StoredWorkload) -> Workload
     return replace(
         workload,
         replicas=replicas,
+        cluster_size=size,
         storage=workload.storage or running.storage or DEFAULT_STORAGE,
         variables=(Variable(name=SIZE_VARIABLE, value=str(size)), Variable(name=MEMBERS_VARIABLE, value=members)),
     )
@@ -96,21 +97,14 @@ def shape_annotations(
 
 def cluster_notes(description: Description, workload: WorkloadOptions) -> Iterator[str]:
     """Yield what a cluster still needs, or why a workload should be one."""
-    if workload.cluster is None:
-        yield from _suggestions(description, workload)
-        return
-    if workload.database:
-        yield f"{description.package} does not cluster itself, so each pod has other data: remove --clustered ({_PAGE})"
-    elif not workload.is_known_cluster:
-        yield (
-            f"the service has to find the other members by their names, which are in ${MEMBERS_VARIABLE}. Its "
-            f"health-check hook or --ready-command has to fail until it has joined them ({_PAGE}#a-package-of-your-own)"
-        )
-    if workload.replicas == MAJORITY_REPLICAS - 1:
-        yield "a cluster of two has no majority while one pod is replaced: use --replicas 3"
     for setting in workload.setup.settings:
         if setting.is_essential and workload.own_settings.get(split_path(setting.path)) != setting.value:
             yield f"your value of {setting.path} replaces the one with which {setting.reason}: remove it ({_PAGE})"
+    if workload.cluster is None:
+        yield from _suggestions(description, workload)
+        return
+    if workload.replicas == MAJORITY_REPLICAS - 1:
+        yield "a cluster of two has no majority while one pod is replaced: use --replicas 3"
     for name in () if workload.has_unknown_settings or workload.database else workload.password_settings:
         if split_path(name) not in workload.own_settings:
             yield f"the cluster needs the setting {name}: add it to {USER_TOML} in {workload.secret_name}"
@@ -119,10 +113,10 @@ def cluster_notes(description: Description, workload: WorkloadOptions) -> Iterat
 def _suggestions(description: Description, workload: WorkloadOptions) -> Iterator[str]:
     package = description.plan_name
     if known := workload.plan.cluster:
-        if workload.replicas > 1 or workload.leader:
-            yield f"{package} does not work in this shape: {known.defect}. Use --clustered instead ({_PAGE})"
-        else:
+        if workload.replicas <= 1 and not workload.leader:
             yield f"this is a single member, which cannot be scaled up: for a cluster, add --clustered ({_PAGE})"
+        elif known.defect:
+            yield f"{package} does not work in this shape: {known.defect}. Use --clustered instead ({_PAGE})"
     elif not workload.database and (
         path := description.template_with_host_names or description.template_with_own_members
     ):

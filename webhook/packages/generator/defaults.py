@@ -16,9 +16,7 @@ it has no state. `command` refuses the other cases.
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
 from dataclasses import replace
-from typing import Any
 
 import rtoml
 
@@ -29,11 +27,13 @@ from webhook.common.runtime.errors import CommandError
 from webhook.inject.annotations.config_from_env import setting_keys
 from webhook.packages.generator.clustered import check_secrets, check_shape, shape_annotations, with_members
 from webhook.packages.generator.existing import Existing, StoredWorkload
+from webhook.packages.generator.headless_service import prints_headless_service
 from webhook.packages.generator.manifest import is_printed_probe
 from webhook.packages.generator.model import FROM_VARIABLE, WorkloadOptions, bind_names, named_ports
 from webhook.packages.generator.mounts import HOOKS_FOLDER, SHARED_MEMORY_FOLDER, SHARED_MEMORY_VOLUME
 from webhook.packages.generator.passwords import with_passwords
 from webhook.packages.generator.presets import preset_variables, with_presets
+from webhook.packages.generator.resources import choose_resources
 from webhook.packages.generator.setting_paths import Settings, split_path
 from webhook.packages.generator.settings import check_data_format, with_settings
 from webhook.packages.generator.var_folder import keeps_var
@@ -87,9 +87,10 @@ def complete(
             name: running.option(name.removeprefix(PREFIX)) or value
             for name, value in shape_annotations(description, workload, running).items()
         },
-        resources=_resources(workload, existing),
+        resources=choose_resources(description, workload, existing),
         gateway_auth=_gateway_auth(workload, existing),
         shutdown_timeout=_shutdown_timeout(description, workload, existing),
+        has_headless_service=prints_headless_service(description, flags, existing),
         keeps_var=keeps_var(description, workload, existing),
     )
 
@@ -173,16 +174,6 @@ def _shutdown_timeout(description: Description, workload: WorkloadOptions, exist
     for_child = DEFAULT_SHUTDOWN_SECONDS if description.outlives_run_hook and may_add else None
     of_plan = workload.plan.shutdown_timeout if workload.cluster or workload.is_recommended else None
     return None if has_own_time else of_plan or description.shutdown_timeout or for_child
-
-
-def _resources(workload: WorkloadOptions, existing: Existing) -> Mapping[str, Any]:
-    """Request resources only for a new group: a pod that is bound to the node of its volume might no longer fit."""
-    if not (workload.database or workload.requests):
-        return {}  # `own_edits` keeps those of a running workload.
-    if (limited := existing.limited_resources) is None:
-        return mapping(existing.workload.container, "resources")
-    requests = {name: amount for name, amount in workload.requests.items() if name not in limited}
-    return {"requests": requests} if requests else {}
 
 
 def _gateway_auth(workload: WorkloadOptions, existing: Existing) -> str:

@@ -166,6 +166,8 @@ class Existing:
     """The Secret for the passwords."""
     config: StoredData = field(default_factory=StoredData)
     """The Secret or the ConfigMap from which the workload reads user.toml."""
+    service: Mapping[str, Any] | None = None
+    """The Service with the name of the workload. It is {} if it does not exist, and None if that is not known."""
     limited_resources: frozenset[str] | None = None
     """The resources that a LimitRange sets or limits for a new workload, or None if that is not known."""
 

@@ -45,4 +45,5 @@ def _depends_on(existing: Existing, description: Description, flags: WorkloadOpt
         return True
     text = _render(description, flags, existing).text
     # A generated password differs, too, and is right only where no Secret has one.
-    return text != render_manifest(*complete(description, flags, Existing()))
+    # The Service of a new workload was looked up in all namespaces.
+    return text != render_manifest(*complete(description, flags, Existing(service=existing.service)))

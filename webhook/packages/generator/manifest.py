@@ -18,7 +18,9 @@ from webhook.common.plans.model import Variable
 from webhook.inject import lifecycle
 from webhook.inject.annotations.variables import escape_references
 from webhook.inject.startup import PROBE_TIMEOUT_SECONDS
+from webhook.packages.generator.data_notes import data_warning
 from webhook.packages.generator.existing import USER_TOML
+from webhook.packages.generator.headless_service import GENERATED
 from webhook.packages.generator.model import (
     NamedPort,
     WorkloadOptions,
@@ -28,8 +30,8 @@ from webhook.packages.generator.model import (
     named_ports,
 )
 from webhook.packages.generator.mounts import config_map_key, mount_lines
-from webhook.packages.generator.notes import data_warning
 from webhook.packages.generator.pod_annotations import MAX_COMMENT_WIDTH, annotation_lines
+from webhook.packages.generator.resources import plan_requests
 from webhook.packages.generator.settings import LAST_CONFIG_FLAGS
 from webhook.packages.hooks import hook_files
 from webhook.packages.images.building.system import HAB_ID, SERVICE_ID
@@ -59,6 +61,8 @@ def render_manifest(description: Description, workload: WorkloadOptions) -> str:
         if workload.leader:
             parts.append(_service(workload, ports, leader_service_name(workload.name), role="leader"))
             parts.append(_service(workload, ports, followers_service_name(workload.name), role="follower"))
+    if workload.has_headless_service:
+        parts.append(_headless_service(workload))
     if workload.cluster:
         parts.append(_members_service(workload, all_ports))
     if workload.needs_majority:
@@ -107,14 +111,14 @@ def _workload_lines(description: Description, workload: WorkloadOptions, ports: 
     if workload.storage and workload.database and workload.database.needs_empty_volume:
         yield from _volume_cleaner(workload)
     elif workload.cluster and workload.cluster.start_delay:
-        yield from _start_delay(workload, workload.cluster.start_delay)
+        yield from _start_delay(description, workload, workload.cluster.start_delay)
     yield "      containers:"
     yield f"        - name: {name}"
     if workload.image == f"{default_repository(package)}:{release.tag}":
         yield "          # The nodes need this image. To pull it from your registry, write the registry before it."
     yield f"          image: {render_scalar(workload.image)}"
     yield from _container_ports(ports)
-    yield from _resources(workload)
+    yield from _resources(description, workload)
     yield from _variables(workload)
     if workload.ready_command:
         yield from _readiness_probe(workload.ready_command)
@@ -135,10 +139,13 @@ def _workload_lines(description: Description, workload: WorkloadOptions, ports: 
 
 def _workload_annotations(workload: WorkloadOptions) -> Iterator[str]:
     """Yield annotations of the workload itself, which cause no rollout. Flux may be meant to read a user's command."""
-    has_our_script = workload.ready_command == workload.setup.ready_command and count_variables(workload.ready_command)
-    if workload.kept_settings or has_our_script:
+    ours = [setting.value for setting in workload.added_settings if setting in workload.setup.settings]
+    if workload.ready_command == workload.setup.ready_command:
+        ours.append(workload.ready_command)
+    has_our_variables = any(count_variables(str(text)) for text in ours)
+    if workload.kept_settings or has_our_variables:
         yield "  annotations:"
-    if has_our_script:
+    if has_our_variables:
         yield _FLUX_MARKER
     if workload.kept_settings:
         yield "    # Tells the next run of `new` which settings came from --config."
@@ -163,24 +170,24 @@ def _volume_cleaner(workload: WorkloadOptions) -> Iterator[str]:
     yield from _container_security(workload)
 
 
-def _start_delay(workload: WorkloadOptions, seconds: int) -> Iterator[str]:
+def _start_delay(description: Description, workload: WorkloadOptions, seconds: int) -> Iterator[str]:
     yield "      initContainers:"
     yield "        # The service can hang at its start while DNS still gives the other members its old address."
     yield "        - name: wait-for-dns"
     yield f"          image: {render_scalar(workload.image)}"
     yield f'          command: [/bin/sh, -c, "sleep {seconds}"]'
-    yield from _resources(workload)
+    yield from _resources(description, workload)
     yield from _container_security(workload)
 
 
-def _resources(workload: WorkloadOptions) -> Iterator[str]:
+def _resources(description: Description, workload: WorkloadOptions) -> Iterator[str]:
     reason = "a node evicts pods without requests first; raise them as the data grows"
     if workload.resources:
         yield f"          resources:  # {reason}"
         yield from (f"            {flow_entry(key, value)}" for key, value in workload.resources.items())
-    elif workload.requests:
+    elif requests := plan_requests(description, workload):
         yield f"          # resources:  # {reason}"
-        yield f"          #   {flow_entry('requests', workload.requests)}"
+        yield f"          #   {flow_entry('requests', requests)}"
 
 
 def _container_security(workload: WorkloadOptions) -> Iterator[str]:
@@ -259,7 +266,7 @@ def _pod_security(description: Description, workload: WorkloadOptions, ports: Se
 
 def _container_ports(ports: Sequence[NamedPort]) -> Iterator[str]:
     if not ports:
-        yield "          # The package declares no ports. If it has clients, add its port and a Service:"
+        yield "          # The package declares no ports. If it has clients, add its port:"
         yield "          # ports:"
         yield "          #   - {name: http, containerPort: PORT}"
         return
@@ -360,6 +367,17 @@ def _service(workload: WorkloadOptions, ports: Sequence[NamedPort], name: str, *
     yield f"  selector: {{{selector}}}"
     yield "  ports:"
     yield from (f"    - {_port_entry(port, 'port')}" for port in ports)
+
+
+def _headless_service(workload: WorkloadOptions) -> Iterator[str]:
+    yield "# Gives each Ready pod a name in DNS, and lets clients reach these pods on any port."
+    yield "apiVersion: v1"
+    yield "kind: Service"
+    yield from _metadata(workload, render_scalar(workload.governing_service_name))
+    yield f'  annotations: {{{GENERATED}: "true"}}'
+    yield "spec:"
+    yield "  clusterIP: None"
+    yield f"  selector: {{app: {render_scalar(workload.name)}}}"
 
 
 def _members_service(workload: WorkloadOptions, ports: Sequence[NamedPort]) -> Iterator[str]:

@@ -86,9 +86,13 @@ class WorkloadOptions:
     """The content of the Secret in the manifest, or {} if the manifest has none."""
     presets: Setup = field(default_factory=Setup)
     """The plan's presets that apply."""
+    cluster_size: int = 0
+    """The number of members, which a cluster keeps while it is scaled to 0."""
     storage_class: str | None = None
     variables: Sequence[Variable] = ()
     """The variables of the container, except for passwords."""
+    has_headless_service: bool = False
+    """Whether the manifest has a headless Service in place of one with ports."""
     keeps_var: bool = False
     """Whether the volume also has the service's folder var."""
     gateway_auth: str = ""
@@ -134,11 +138,6 @@ class WorkloadOptions:
     def cluster_files_name(self) -> str:
         """The name of the ConfigMap with the files of `setup`."""
         return f"{self.name}-cluster"
-
-    @property
-    def requests(self) -> Mapping[str, str]:
-        """The resources that a small instance is known to need."""
-        return self.plan.requests if self.database or self.cluster or self.is_recommended else {}
 
     @property
     def password_settings(self) -> Sequence[str]:

@@ -9,9 +9,12 @@ from webhook.common.objects.quantity import parse_quantity
 from webhook.common.text import list_names
 from webhook.packages.generator.bind_notes import bind_notes, discovery_notes
 from webhook.packages.generator.clustered import cluster_notes
+from webhook.packages.generator.data_notes import data_notes
 from webhook.packages.generator.existing import USER_TOML, Existing
+from webhook.packages.generator.headless_service import missing_port_notes
 from webhook.packages.generator.model import WorkloadOptions, has_unknown_port_setting
 from webhook.packages.generator.presets import preset_notes
+from webhook.packages.generator.resources import memory_notes
 from webhook.packages.generator.setting_notes import setting_notes
 from webhook.packages.generator.setting_paths import config_flag, flatten, split_path
 from webhook.packages.generator.supervisor import RESTART_DELAY_VERSION
@@ -20,40 +23,27 @@ from webhook.packages.images.habitat.description import Description
 from webhook.packages.images.habitat.ports import loopback_settings
 
 _STOPPING = "what-is-injected.md#stopping"
-_DATA_LOSS_WARNING = (
-    "A rollout or a drain can lose all data of this group: a new pod is Ready before it has copied the data.",
-    "Add --ready-command with a command that succeeds only when the pod has caught up with the leader.",
-    'If its health-check hook already does that, set the annotation habitat.sh/checks-replication: "true".',
-    'If the group keeps no data, set habitat.sh/stateless: "true", which turns off the protection of data.',
-)
-"""The warning for a leader group that has no readiness command."""
-
-
-def data_warning(description: Description, workload: WorkloadOptions) -> tuple[str, ...]:
-    """Return the sentences that say how a leader group can lose its data, or ()."""
-    if workload.defect and workload.database:
-        return (f"{description.package} does not work as a leader group: {workload.defect}.", workload.database.remedy)
-    return _DATA_LOSS_WARNING if workload.risks_data else ()
 
 
 def remaining_steps(
     description: Description, workload: WorkloadOptions, existing: Existing, *, is_offline: bool
 ) -> Iterator[str]:
-    """Yield a note for each thing that the user still has to set.
+    """Yield a note for each thing that the user still has to set. Notes about data come first.
 
     With `is_offline`, no cluster was checked, so it is unknown whether a default accepts the license for all pods.
     """
-    if is_offline and not workload.license:
-        yield "the pods start only if you accept Chef's license: add --accept-license"
+    yield from data_notes(description, workload)
     yield from cluster_notes(description, workload)
     yield from var_notes(description, workload, existing)
     yield from _volume_notes(workload, existing)
     yield from preset_notes(workload, existing)
+    if is_offline and not workload.license:
+        yield "the pods start only if you accept Chef's license: add --accept-license"
+    yield from memory_notes(description, workload, existing)
     yield from bind_notes(description, workload)
     yield from discovery_notes(description, workload, existing.workload)
     yield from _reachability_notes(description, workload)
-    if not description.ports:
-        yield f"{description.package} declares no port, so the manifest has no Service: if it has clients, add one"
+    yield from missing_port_notes(description, workload, existing)
     if guessed := [port.setting for port in description.ports if port.is_guess]:
         yield (
             f"{description.package} declares no port, so the Service uses that of the setting "
@@ -74,10 +64,6 @@ def remaining_steps(
     yield from _password_setting_notes(description, workload)
     yield from _gateway_notes(workload, existing)
     yield from _unknown_group_notes(workload, existing)
-    if warning := data_warning(description, workload):
-        yield " ".join(warning)
-    elif (description.keeps_data or workload.plan.data_in_var) and not workload.storage and not workload.leader:
-        yield f"{description.package} keeps data, which is lost when a pod is replaced: add --storage SIZE"
     if workload.restricted and description.user == "root" and not workload.is_known_cluster:
         yield f"{description.package} runs its service as root, and may not work with --restricted"
 

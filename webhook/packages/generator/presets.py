@@ -22,12 +22,13 @@ from webhook.packages.generator.passwords import running_reference
 from webhook.packages.generator.setting_paths import flatten, parse_settings, split_path
 from webhook.packages.images.habitat.description import Description
 
-_SETTING = re.compile(r"\{\{cfg\.([\w.-]+)\}\}")
+_PLACEHOLDER = re.compile(r"\{\{([\w.-]+)\}\}")
 
 
 def with_presets(workload: WorkloadOptions, existing: Existing) -> WorkloadOptions:
     presets = _fitting_presets(workload, existing.workload)
-    is_harmless = existing.is_new and not _may_split_group(presets, workload)
+    is_new = existing.is_new or (not existing.workload and _cannot_have_served(workload))
+    is_harmless = is_new and not _may_split_group(presets, workload)
     is_wanted = workload.is_recommended or is_harmless or existing.workload.has_recommended
     return replace(
         workload,
@@ -39,6 +40,11 @@ def with_presets(workload: WorkloadOptions, existing: Existing) -> WorkloadOptio
 def _fitting_presets(workload: WorkloadOptions, running: StoredWorkload) -> list[Preset]:
     shapes = () if workload.leader else ("any", "cluster" if workload.cluster else "single")
     return [p for p in workload.plan.presets if p.shape in shapes and not _is_overridden(p, workload, running)]
+
+
+def _cannot_have_served(workload: WorkloadOptions) -> bool:
+    setting = workload.plan.required_setting
+    return bool(setting) and not (workload.own_secret or split_path(setting) in parse_settings(workload.config_flags))
 
 
 def _may_split_group(presets: Sequence[Preset], workload: WorkloadOptions) -> bool:
@@ -57,14 +63,16 @@ def _is_overridden(preset: Preset, workload: WorkloadOptions, running: StoredWor
         return False
     own = live | parse_settings(workload.config_flags)
     sources = map(running.option, ("config-secret", "config-map", "config-from-env"))
-    return bool(workload.own_secret) or any(sources) or any(split_path(path) in own for path in preset.unless_settings)
+    may_set_them = bool(workload.own_secret or workload.binds) or any(sources)
+    return may_set_them or any(split_path(path) in own for path in preset.unless_settings)
 
 
 def preset_variables(description: Description, workload: WorkloadOptions) -> Iterator[Variable]:
     """Yield the variables of the presets with their values, except those whose value is not known."""
-    settings = flatten(workload.effective_config(description))
+    cluster = {"service": workload.governing_service_name, "quorum": workload.cluster_size // 2 + 1}
+    values = flatten({"cfg": workload.effective_config(description), "cluster": cluster})
     for variable in workload.setup.variables:
-        value = _SETTING.sub(lambda match: str(settings.get(split_path(match[1]), FROM_VARIABLE)), variable.value)
+        value = _PLACEHOLDER.sub(lambda match: str(values.get(split_path(match[1]), FROM_VARIABLE)), variable.value)
         if variable.storage_share and workload.storage:
             value = str(int(min(parse_quantity(workload.storage) * variable.storage_share, variable.max_bytes)))
         if variable.pod_field or variable.resource or (value and FROM_VARIABLE not in value):
@@ -72,15 +80,15 @@ def preset_variables(description: Description, workload: WorkloadOptions) -> Ite
 
 
 def outdated_variables(workload: WorkloadOptions, running: StoredWorkload) -> Iterator[str]:
-    """Yield the variables that an earlier run has derived from settings, and the others of their preset."""
+    """Yield the variables that an earlier run has filled in, and the others of their preset."""
 
     def is_as_printed(variable: Variable) -> bool:
-        pattern = r"\w+".join(map(re.escape, _SETTING.split(variable.value)[::2]))
+        pattern = r"\w+".join(map(re.escape, _PLACEHOLDER.split(variable.value)[::2]))
         return bool(variable.value and re.fullmatch(pattern, running.variable(variable.name).get("value", "")))
 
     for preset in workload.plan.presets:
         printed = list(filter(is_as_printed, preset.variables))
-        if any(_SETTING.search(variable.value) for variable in printed):
+        if any(_PLACEHOLDER.search(variable.value) for variable in printed):
             yield from (variable.name for variable in printed)
 
 

@@ -9,7 +9,7 @@ import rtoml
 
 from webhook.common.findings.links import DOCS_URL
 from webhook.common.objects.raw import annotations_of
-from webhook.common.plans.model import Setting, Setup
+from webhook.common.plans.model import Setting, Setup, combine
 from webhook.common.runtime.errors import CommandError
 from webhook.common.text import list_names
 from webhook.packages.generator.existing import USER_TOML, Existing, StoredWorkload
@@ -58,7 +58,7 @@ def with_settings(workload: WorkloadOptions, existing: Existing) -> WorkloadOpti
     added = [setting for setting in added if split_path(setting.path) not in flags | workload.env_settings]
     commanded = flags | _values(added)
 
-    last_setup = setup if running.has_setup else Setup()
+    last_setup = _last_setup(workload, running)
     last = _with_shared_passwords(last_setup, last_flags(running))
     printed = _values(last_setup.settings_for((running.last_applied or running).replicas)) | last
     edited = {path: live.get(path) for path in live | printed if live.get(path) != printed.get(path)}
@@ -89,6 +89,13 @@ def with_settings(workload: WorkloadOptions, existing: Existing) -> WorkloadOpti
         added_settings=tuple(setting for setting in added if merged.get(split_path(setting.path)) == setting.value),
         kept_settings=tuple(path for path in commanded | merged if commanded.get(path) != merged.get(path)),
     )
+
+
+def _last_setup(workload: WorkloadOptions, running: StoredWorkload) -> Setup:
+    """Return what the plan has added to the running workload, which lacks the presets that this run adopts."""
+    if running.is_clustered and not running.has_recommended:
+        return combine(preset for preset in workload.plan.presets if not preset.for_new)
+    return workload.setup if running.has_setup else Setup()
 
 
 def _overlaps(path: SettingPath, settings: Settings) -> bool:

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from webhook.common.objects.raw import sequence
 from webhook.common.objects.volumes import outlives_pod, var_folder
 from webhook.common.runtime.errors import CommandError
+from webhook.common.text import escape_controls
 from webhook.packages.generator.existing import Existing, StoredWorkload
 from webhook.packages.generator.model import WorkloadOptions
 from webhook.packages.images.habitat.description import Description, names_data_folder
@@ -61,10 +62,15 @@ def _reason_to_keep(description: Description, workload: WorkloadOptions, existin
     if workload.database or workload.plan.cluster or names_data_folder(workload.config, package.name):
         return ""
     if not description.keeps_data:
-        return f"{package} is not seen to use its data folder"
+        return _hint(description) or f"{package} is not seen to use its data folder"
     if description.composes_data_path and not (existing.is_new or existing.workload):
         return f"{workload.name} may be from version 0.7.0, which kept var for this package"
     return ""
+
+
+def _hint(description: Description) -> str:
+    path = description.template_with_data_in_var
+    return path and escape_controls(f"{path} of {description.package} seems to put data in var")
 
 
 def var_notes(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
@@ -73,7 +79,7 @@ def var_notes(description: Description, workload: WorkloadOptions, existing: Exi
         return
     running, service = existing.workload, description.package.name
     folder, known_folder = var_folder(service), workload.plan.data_in_var
-    reason = _reason_to_keep(description, workload, existing)
+    reason = _reason_to_keep(description, workload, existing) or ("" if workload.database else _hint(description))
     if has_var_mount(description, running) and not workload.keeps_var:
         yield f"the new pods start with an empty {folder}. Its files stay on the volume: --keep-var brings them back"
     elif outlives_pod(running.template, running.container, f"/hab/svc/{service}/{known_folder or 'var'}"):
@@ -81,7 +87,7 @@ def var_notes(description: Description, workload: WorkloadOptions, existing: Exi
     elif workload.keeps_var and running:
         yield f"the new pods start with an empty {folder}: save what the running pods have there first"
     elif workload.keeps_var:
-        if not (workload.var_flag or known_folder):
+        if not (workload.var_flag or known_folder or _hint(description)):
             yield (
                 f"{reason}, so the volume also keeps {folder}. If the service has no data there, add --no-keep-var: "
                 "an old pid file or lock can keep it from starting"

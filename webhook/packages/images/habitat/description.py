@@ -9,6 +9,7 @@ from typing import Any
 
 from webhook.common.objects.raw import sequence, string
 from webhook.inject.annotations.toml_syntax import parse_toml
+from webhook.packages.images.habitat.data_hints import template_with_data_in_var
 from webhook.packages.images.habitat.plan import Plan
 from webhook.packages.images.habitat.ports import Port, find_ports, port_number
 from webhook.packages.images.habitat.release import Package, Release
@@ -72,6 +73,15 @@ class Description:
     template_with_host_names: str = ""
     """The path of a hook or a configuration file that reads the host name of a member of its own group."""
 
+    template_with_peers: str = ""
+    """The path of a file that can tell the service about its other members in any way."""
+
+    follows_leader: bool = False
+    """Whether a template reads the leader of its own group."""
+
+    template_with_data_in_var: str = ""
+    """The path of a file that seems to put data into the folder var."""
+
     shutdown_timeout: int | None = None
     """The seconds that the service gets to stop, or None if it declares neither a signal nor a timeout for that."""
 
@@ -109,6 +119,7 @@ class Description:
             plan.word("pkg_svc_user") or "",
             any(hints),
             keeps_data,
+            template_with_data_in_var=template_with_data_in_var({"default.toml": default_toml, "plan": plan.source}),
             composes_data_path=keeps_data and not names_data_folder(source, package.name),
             shutdown_timeout=shutdown_timeout(
                 plan.word("pkg_shutdown_timeout_sec") or "", has_signal=plan.has("pkg_shutdown_signal")

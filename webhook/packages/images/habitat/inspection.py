@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator, Sequence
 
 from webhook.packages.images.habitat.contents import PackageContents
+from webhook.packages.images.habitat.data_hints import follows_leader, template_with_data_in_var, template_with_peers
 from webhook.packages.images.habitat.description import (
     Description,
     names_data_folder,
@@ -64,6 +65,9 @@ def describe_package(hart: Hart, ident: Ident, limit: SizeLimit) -> Description:
         hook_with_own_members=hook_with_own_members(contents.templates),
         template_with_own_members=template_with_own_members(contents.templates),
         template_with_host_names=template_with_host_names(contents.templates),
+        template_with_peers=template_with_peers(contents.texts),
+        follows_leader=follows_leader(contents.templates),
+        template_with_data_in_var=template_with_data_in_var(contents.texts),
         shutdown_timeout=shutdown_timeout(
             contents.metadata.get("SHUTDOWN_TIMEOUT", "").strip(), has_signal="SHUTDOWN_SIGNAL" in contents.metadata
         ),

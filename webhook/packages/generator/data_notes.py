@@ -1,0 +1,99 @@
+"""Say when the pods of a generated manifest will lose their data, or will not share it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from webhook.common.findings.links import DOCS_URL
+from webhook.common.plans.members import MEMBERS_VARIABLE
+from webhook.common.text import escape_controls
+from webhook.packages.generator.model import WorkloadOptions, bind_names
+from webhook.packages.generator.setting_paths import flatten, toml_key
+from webhook.packages.images.habitat.data_hints import may_list_members
+from webhook.packages.images.habitat.description import Description
+
+_PAGE = f"{DOCS_URL}/clustered-services.md"
+_OWN_PACKAGE = f"{_PAGE}#a-package-of-your-own"
+_DATA_LOSS_WARNING = (
+    "A rollout or a drain can lose all data of this group: a new pod is Ready before it has copied the data.",
+    "Add --ready-command with a command that succeeds only when the pod has caught up with the leader.",
+    'If its health-check hook already does that, set the annotation habitat.sh/checks-replication: "true".',
+    'If the group keeps no data, set habitat.sh/stateless: "true", which turns off the protection of data.',
+)
+"""The warning for a leader group that has no readiness command."""
+
+
+def data_warning(description: Description, workload: WorkloadOptions) -> tuple[str, ...]:
+    """Return the sentences that say how a leader group can lose its data, or ()."""
+    if workload.defect and workload.database:
+        return (f"{description.package} does not work as a leader group: {workload.defect}.", workload.database.remedy)
+    return _DATA_LOSS_WARNING if workload.risks_data else ()
+
+
+def data_notes(description: Description, workload: WorkloadOptions) -> Iterator[str]:
+    if warning := data_warning(description, workload):
+        yield " ".join(warning)
+    if workload.leader:
+        return
+    package, is_certain = description.package, description.keeps_data or workload.plan.data_in_var
+    has_data = is_certain or description.template_with_data_in_var
+    if has_data and not workload.storage:
+        evidence = "" if is_certain else f". Its {description.template_with_data_in_var} seems to put that data in var"
+        yield escape_controls(
+            f"{package} keeps data, which is lost when a pod is replaced: add --storage SIZE{evidence}"
+        )
+    if workload.cluster:
+        yield from _cluster_notes(description, workload)
+    elif workload.plan.cluster and workload.plan.cluster.defect:
+        return  # `clustered` names the defect.
+    elif workload.replicas > 1 and (has_data or workload.storage):
+        way = _way_to_other_members(description, workload)
+        condition = f", unless they share it through {escape_controls(way)}" if way else ""
+        yield (
+            f"the {workload.replicas} pods will be separate servers, each with a part of the data{condition}. "
+            f"If clients write to them, use {_better_shape(description, workload)} ({_PAGE}#choose-a-shape)"
+        )
+
+
+def _cluster_notes(description: Description, workload: WorkloadOptions) -> Iterator[str]:
+    if workload.database:
+        yield f"{description.package} does not cluster itself, so each pod has other data: remove --clustered ({_PAGE})"
+    elif workload.is_known_cluster:
+        return
+    elif (way := _way_to_other_members(description, workload)) or description.hooks is None or workload.replicas == 1:
+        hint = f", and may do so through {escape_controls(way)}" if way else ""
+        yield (
+            f"the service has to find the other members by their names, which are in ${MEMBERS_VARIABLE}{hint}. Its "
+            f"health-check hook or --ready-command has to fail until it has joined them ({_OWN_PACKAGE})"
+        )
+    else:
+        yield (
+            f"the pods will be separate servers, each with a part of the data: {description.package} is not seen to "
+            f"read ${MEMBERS_VARIABLE}, svc.members, or a setting that lists its members. Unless you join them in "
+            f"another way, change the package, or use --storage with {_better_shape(description, workload)} "
+            f"({_OWN_PACKAGE})"
+        )
+
+
+def _way_to_other_members(description: Description, workload: WorkloadOptions) -> str:
+    """Return the file, the setting, or the bind through which the members may find each other, or ""."""
+    if workload.database:
+        return ""
+    if description.template_with_peers:
+        return description.template_with_peers
+    settings = flatten(workload.effective_config(description))
+    for path in (*settings, *sorted(description.used_settings or ())):
+        if may_list_members(toml_key(path)) or MEMBERS_VARIABLE in str(settings.get(path)):
+            return f"the setting {toml_key(path)}"
+    binds = sorted({*(description.binds or ()), *bind_names(workload.binds)})
+    return f"the bind {binds[0]}" if binds else ""
+
+
+def _better_shape(description: Description, workload: WorkloadOptions) -> str:
+    if workload.plan.cluster:
+        return "--clustered"
+    if workload.database:
+        can_replicate = bool(workload.plan.leader.hooks or workload.plan.leader.ready_command)
+    else:
+        can_replicate = description.follows_leader
+    return "--topology leader or --replicas 1" if can_replicate else "--replicas 1"

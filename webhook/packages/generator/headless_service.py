@@ -1,0 +1,52 @@
+"""Give the pods of a StatefulSet their names in DNS, if its package declares no port for an ordinary Service.
+
+`serviceName` cannot change, so it is the workload's name whether or not the cluster can be read. If the package has a
+port, that is the Service for clients, below which CoreDNS resolves the pods, too (coredns/coredns,
+plugin/kubernetes/kubernetes.go, `findServices`). Otherwise, the user may have added a Service of that name.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from webhook.common.objects.raw import annotations_of, mapping, sequence
+from webhook.packages.generator.existing import Existing
+from webhook.packages.generator.model import WorkloadOptions
+from webhook.packages.images.habitat.description import Description
+
+GENERATED = "new.habitat.sh/generated"
+"""The annotation by which the next run tells this Service from one of the user."""
+
+
+def needs_headless_service(description: Description, workload: WorkloadOptions) -> bool:
+    return bool(workload.storage) and not (workload.cluster or description.ports)
+
+
+def prints_headless_service(description: Description, flags: WorkloadOptions, existing: Existing) -> bool:
+    if not needs_headless_service(description, flags):
+        return False
+    if (service := existing.service) is None:
+        return flags.is_recommended
+    return not service or (GENERATED in annotations_of(service) and not sequence(mapping(service, "spec"), "ports"))
+
+
+def missing_port_notes(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
+    if description.ports:
+        return
+    name, cause = workload.name, f"{description.package} declares no port"
+    kubectl = f"kubectl -n {workload.namespace}" if workload.namespace else "kubectl"
+    create = f"{kubectl} create service clusterip {name}"
+    if workload.has_headless_service:
+        yield (
+            f"{cause}, so its Service is headless: clients connect to {name}.{workload.namespace or 'NAMESPACE'}:PORT. "
+            """To keep them from a pod that does not listen yet, add --ready-command 'netstat -ltn | grep ":PORT "'"""
+        )
+    elif existing.service:
+        yield f"{cause}, so the manifest has no Service: keep your Service {name}, which gives the pods their DNS names"
+    elif needs_headless_service(description, workload):
+        yield (
+            f"{cause}, so the manifest has no Service, and the names of its pods do not resolve. Unless you have your "
+            f"own Service {name}, add --recommended, or run: {create} --clusterip=None"
+        )
+    else:
+        yield f"{cause}, so the manifest has no Service for clients. If it has clients, run: {create} --tcp=PORT"
