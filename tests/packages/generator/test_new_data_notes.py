@@ -44,7 +44,7 @@ def test_data_in_var_gets_the_first_note_until_it_is_on_a_volume(new):
         (["--clustered"], "{{cfg.seed_hosts}}", "through the setting seed_hosts"),
         (["--clustered", '--config=flags = "$CLUSTER_MEMBERS"'], DATA, "through the setting flags"),
         (["--replicas=3", "--storage=1Gi"], DATA, f"{SEPARATE}. If clients write to them, use --replicas 1"),
-        (["--replicas=3", "--storage=1Gi"], "{{svc.leader.sys.ip}}", "use --topology leader"),
+        (["--replicas=3", "--storage=1Gi"], "{{svc.leader.sys.ip}}", "or --topology leader"),
         (["--replicas=3", "--storage=1Gi"], "{{svc.members}}", "unless they share it through config/settings"),
     ],
 )

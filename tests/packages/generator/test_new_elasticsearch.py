@@ -36,10 +36,15 @@ def test_quorum_follows_the_replicas_and_stays_at_zero(new, api):
         assert variables(new(*LINE, f"--replicas={replicas}").apply(api))["CLUSTER_QUORUM"] == quorum
 
 
-def test_plain_line_needs_no_cluster_and_is_safe_from_flux(new):
-    printed = new(*LINE, "--offline", "--ready-command=true")
-    assert printed.config == new(*LINE).config
-    assert MARKER in printed.objects["StatefulSet"]["metadata"]["annotations"]
+def test_variables_in_the_settings_are_safe_from_flux(new):
+    assert MARKER in new(*LINE, "--ready-command=true").objects["StatefulSet"]["metadata"]["annotations"]
+
+
+def test_key_that_the_user_has_added_is_not_repeated(new, api):
+    new(*LINE).apply(api)
+    for _ in ("changed", "the same"):
+        config = str(new(*LINE, r'--config=node.data = "true\npath.repo: /mine"').apply(api).config)
+        assert (config.count("path.repo"), "/mine" in config, "allow_mmap" in config) == (1, True, True)
 
 
 def test_cluster_with_its_own_hosts_keeps_the_name_that_they_may_have(new):

@@ -64,6 +64,7 @@ def api(tmp_path):
 def new(api):
     with builder_for_lines() as builder:
         builder.publish("acme/api/1.0.0/20261102120000", "pkg_binds=([db]=port)", "port = 80", (80,))
+        builder.publish("core/elasticsearch/6.8.23/20261102120000", "", "port = 9200", (9200,))
         builder.publish("acme/worker/1.0.0/20261102120000", "pkg_shutdown_timeout_sec=40", "threads = 1")
         yield lambda *line: Printed(
             run("new", *line, "--kubeconfig", api.kubeconfig, HAB_BLDR_URL=builder.url, NO_PROXY="*")
@@ -474,5 +475,6 @@ def test_service_that_may_be_of_the_user_is_left_alone(responses, new, api):
     assert list(new(*WORKER).objects) == ["StatefulSet"]
 
 
-def test_headless_service_ties_no_new_workload_to_a_namespace(new):
-    assert "namespace" not in new(*WORKER).objects["Service"]["metadata"]
+@pytest.mark.parametrize("line", [WORKER, ("core/elasticsearch", "--storage=1Gi")])
+def test_defaults_tie_no_new_workload_to_a_namespace(line, new):
+    assert "namespace" not in new(*line).objects["Service"]["metadata"]

@@ -18,8 +18,8 @@ STARTED = ',"name":"etcd-1","clientURLs":["https://10.0.0.1:2379"]'
 RISKY = {
     ("core/etcd", SINGLE): "ETCD_AUTO_COMPACTION_RETENTION",
     ("core/etcd", CLUSTER): "ETCD_AUTO_COMPACTION_RETENTION",
-    ("core/elasticsearch", SINGLE, '--config=network.host = "0.0.0.0"'): "allow_mmap",
-    ("core/elasticsearch", CLUSTER, '--config=network.host = "0.0.0.0"'): "${CLUSTER_QUORUM}",
+    ("core/elasticsearch", SINGLE): "allow_mmap",
+    ("core/elasticsearch", CLUSTER): "${CLUSTER_QUORUM}",
     ("core/consul", SINGLE): 'expect = "1"',
     ("core/rabbitmq", SINGLE): "default_pass",
     ("core/rabbitmq", CLUSTER): "total_memory_available_override_value",

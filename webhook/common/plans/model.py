@@ -26,6 +26,8 @@ class Setting(_Table, frozen=True, kw_only=True):
     value: Any
     reason: str
     """The clause that explains the setting in the manifest."""
+    extra_lines: Sequence[str] = ()
+    """Lines of the form `KEY: VALUE` that follow the value, unless the user has added their key in the same way."""
     is_essential: bool = False
     """Whether the service, or its cluster, fails with another value."""
     min_replicas: int = 0
@@ -181,8 +183,6 @@ class Plan(_Table, frozen=True, kw_only=True):
     """The resources that a small instance needs, with its Supervisor."""
     heap_setting: str = ""
     """The setting with the size of the Java heap, from which the request for memory follows."""
-    required_setting: str = ""
-    """No pod serves without this setting. So a command that lacks it gets all presets, also if it reads no cluster."""
     shutdown_timeout: int | None = None
     """The seconds that the service needs to stop, in a cluster or with the presets for new workloads."""
     run_hook_lacks_exec: bool = False

@@ -85,15 +85,16 @@ def _way_to_other_members(description: Description, workload: WorkloadOptions) -
     for path in (*settings, *sorted(description.used_settings or ())):
         if may_list_members(toml_key(path)) or MEMBERS_VARIABLE in str(settings.get(path)):
             return f"the setting {toml_key(path)}"
-    binds = sorted({*(description.binds or ()), *bind_names(workload.binds)})
+    to_itself = {description.package.name}.intersection(description.optional_binds or ())
+    binds = sorted(to_itself or {*(description.binds or ()), *bind_names(workload.binds)})
     return f"the bind {binds[0]}" if binds else ""
 
 
 def _better_shape(description: Description, workload: WorkloadOptions) -> str:
     if workload.plan.cluster:
         return "--clustered"
-    if workload.database:
-        can_replicate = bool(workload.plan.leader.hooks or workload.plan.leader.ready_command)
-    else:
-        can_replicate = description.follows_leader
-    return "--topology leader or --replicas 1" if can_replicate else "--replicas 1"
+    if workload.plan.leader.hooks or workload.plan.leader.ready_command:
+        return "--topology leader"
+    if description.follows_leader and not workload.database:
+        return "--replicas 1, or --topology leader if its followers copy all data from svc.leader"
+    return "--replicas 1"

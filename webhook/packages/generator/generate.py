@@ -43,7 +43,10 @@ def _depends_on(existing: Existing, description: Description, flags: WorkloadOpt
     """Return whether the manifest is right only for the namespace that was read."""
     if flags.has_state and not existing.is_new:
         return True
-    text = _render(description, flags, existing).text
+    manifest = _render(description, flags, existing)
+    # A new workload and its Service were looked up in all namespaces, so the presets suit any of them.
+    elsewhere = Existing(service=existing.service)
+    if existing.is_new and manifest.workload.is_recommended and not existing.limited_resources:
+        elsewhere = replace(elsewhere, doubt="", limited_resources=existing.limited_resources)
     # A generated password differs, too, and is right only where no Secret has one.
-    # The Service of a new workload was looked up in all namespaces.
-    return text != render_manifest(*complete(description, flags, Existing(service=existing.service)))
+    return manifest.text != render_manifest(*complete(description, flags, elsewhere))

@@ -14,9 +14,9 @@ from msgspec import structs
 
 from webhook.common.findings.links import DOCS_URL
 from webhook.common.objects.quantity import parse_quantity
-from webhook.common.plans.model import Preset, Variable, combine
+from webhook.common.plans.model import Preset, Setting, Variable, combine
 from webhook.common.text import join_names
-from webhook.packages.generator.existing import Existing, StoredWorkload
+from webhook.packages.generator.existing import USER_TOML, Existing, StoredWorkload
 from webhook.packages.generator.model import FROM_VARIABLE, WorkloadOptions
 from webhook.packages.generator.passwords import running_reference
 from webhook.packages.generator.setting_paths import flatten, parse_settings, split_path
@@ -27,13 +27,14 @@ _PLACEHOLDER = re.compile(r"\{\{([\w.-]+)\}\}")
 
 def with_presets(workload: WorkloadOptions, existing: Existing) -> WorkloadOptions:
     presets = _fitting_presets(workload, existing.workload)
-    is_new = existing.is_new or (not existing.workload and _cannot_have_served(workload))
-    is_harmless = is_new and not _may_split_group(presets, workload)
+    is_harmless = existing.is_new and not _may_split_group(presets, workload)
     is_wanted = workload.is_recommended or is_harmless or existing.workload.has_recommended
+    setup = combine(preset for preset in presets if is_wanted or not preset.for_new)
+    settings = [_with_extra_lines(setting, workload, existing) for setting in setup.settings]
     return replace(
         workload,
         is_recommended=is_wanted and any(preset.for_new for preset in presets),
-        presets=combine(preset for preset in presets if is_wanted or not preset.for_new),
+        presets=structs.replace(setup, settings=settings),
     )
 
 
@@ -42,9 +43,15 @@ def _fitting_presets(workload: WorkloadOptions, running: StoredWorkload) -> list
     return [p for p in workload.plan.presets if p.shape in shapes and not _is_overridden(p, workload, running)]
 
 
-def _cannot_have_served(workload: WorkloadOptions) -> bool:
-    setting = workload.plan.required_setting
-    return bool(setting) and not (workload.own_secret or split_path(setting) in parse_settings(workload.config_flags))
+def _with_extra_lines(setting: Setting, workload: WorkloadOptions, existing: Existing) -> Setting:
+    """Append the lines whose keys are not in the user's settings, because a service can refuse a duplicate key."""
+    if not setting.extra_lines:
+        return setting
+    files = (stored.values.get(USER_TOML, "") for stored in (existing.config, existing.secret))
+    sources = map(parse_settings, (workload.config_flags, existing.workload.option("config"), *files))
+    own = [str(value) for source in sources for path, value in source.items() if path != split_path(setting.path)]
+    lines = [line for line in setting.extra_lines if not any(line.partition(":")[0] in value for value in own)]
+    return structs.replace(setting, value="\n".join([setting.value, *lines]))
 
 
 def _may_split_group(presets: Sequence[Preset], workload: WorkloadOptions) -> bool:

@@ -46,7 +46,7 @@ def memory_notes(description: Description, workload: WorkloadOptions, existing: 
     amounts = {"requests": mapping(resources, "requests").get("memory", limit), "limits": limit or memory}
     if low := [key for key, amount in amounts.items() if parse_quantity(amount) < parse_quantity(memory)]:
         fields = join_names([f"resources.{key}.memory" for key in low])
-        yield f"the pods have too little memory for {workload.plan.heap_setting}: set {fields} to {memory}"
+        yield f"to make room for the heap of {workload.plan.heap_setting}, set {fields} to {memory}"
 
 
 def _memory_for_heap(description: Description, workload: WorkloadOptions) -> str:
