@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import shlex
 from collections.abc import Callable, Iterator
 from typing import Any
@@ -62,13 +63,27 @@ WRAPPERS: dict[str, Change] = {
 wrap_in_script = wrap_command(lambda words: (["/bin/sh", "-c"], [f". /secrets/env; exec {shlex.join(words)}"]))
 
 
-def rewrite_probes(pod: Pod) -> None:
-    """Send the kubelet's network probes through a proxy, as Istio does."""
-    for container in pod["spec"]["containers"]:
-        for name in _PROBES:
-            probe = container.get(name) or {}
-            if probe.pop("httpGet", None) or probe.pop("tcpSocket", None):
-                probe["httpGet"] = {"path": f"/app-health/{container['name']}/{name}", "port": 15020, "scheme": "HTTP"}
+def add_istio(pod: Pod) -> None:
+    """Add Istio's native sidecar, and send the kubelet's network probes through it, as its injector 1.31 does."""
+    spec, annotations = pod["spec"], pod["metadata"].setdefault("annotations", {})
+    annotations.setdefault("kubectl.kubernetes.io/default-container", spec["containers"][0]["name"])
+    annotations["sidecar.istio.io/status"] = '{"initContainers":["istio-init","istio-proxy"]}'
+    moved = {}
+    for container in spec["containers"]:
+        numbers = {port.get("name"): port["containerPort"] for port in container.get("ports") or ()}
+        for name, suffix in zip(_PROBES, ("readyz", "livez", "startupz"), strict=True):
+            probe, path = container.get(name) or {}, f"/app-health/{container['name']}/{suffix}"
+            for kind in probe.keys() & {"httpGet", "tcpSocket"}:
+                action = probe.pop(kind)
+                moved[path] = {kind: action | {"port": numbers.get(action["port"], action["port"])}}
+                probe["httpGet"] = {"path": path, "port": 15020, "scheme": "HTTP"}
+    variable = {"name": "ISTIO_KUBE_APP_PROBERS", "value": json.dumps(moved, separators=(",", ":"))}
+    added = [
+        {"name": "istio-init", "image": "example/proxyv2:1"},
+        {"name": "istio-proxy", "image": "example/proxyv2:1", "restartPolicy": "Always", "env": [variable]},
+    ]
+    if all(container["name"] != "istio-proxy" for container in _containers(pod)):
+        spec["initContainers"] = [*added, *(spec.get("initContainers") or ())]
 
 
 def wrap_probes(pod: Pod) -> None:

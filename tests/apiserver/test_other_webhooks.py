@@ -40,7 +40,7 @@ def test_pod_keeps_its_args_and_probes_behind_a_webhook_that_changes_everything(
     def change(pod):
         for step in (
             others.load_secrets,
-            others.rewrite_probes,
+            others.add_istio,
             others.drop_newer_fields,
             others.mirror_images,
             others.add_agent,
@@ -53,7 +53,7 @@ def test_pod_keeps_its_args_and_probes_behind_a_webhook_that_changes_everything(
         [alone] = dry_run(cluster, namespace, annotated_pod(ANNOTATIONS))["spec"]["containers"]
         with later_webhook(cluster, namespace, change, tmp_path):
             spec = dry_run(cluster, namespace, annotated_pod(ANNOTATIONS))["spec"]
-    (_, container), (_, *copiers) = spec["containers"], spec["initContainers"]
+    (_, container), (_agent, _istio_init, _istio_proxy, *copiers) = spec["containers"], spec["initContainers"]
     assert (container["command"], container["args"]) == ([others.LOADER], ["/init.sh", *alone["args"]])
     assert container["readinessProbe"]["httpGet"]["port"] == 15020
     assert startup.checked_ports(container["startupProbe"]) is not None

@@ -72,6 +72,23 @@ def test_service_without_a_ready_endpoint_is_an_error(slices, is_empty, api):
     assert "binds of redis.default: backend to the Service web" in api.run("status").stdout
 
 
+@pytest.mark.parametrize(
+    ("owner", "replicas", "label", "code"),
+    [
+        ("ScaledObject", 0, "b", "BoundServiceIdle"),
+        ("ScaledObject", 1, "b", "BoundServiceEmpty"),
+        ("ScaledObject", 0, "other", "BoundServiceEmpty"),
+        ("Other", 0, "b", "BoundServiceEmpty"),
+    ],
+)
+def test_provider_that_keda_has_scaled_to_zero_is_only_noted(owner, replicas, label, code, api):
+    spec = {"minReplicas": 1, "scaleTargetRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"}}
+    api["horizontalpodautoscalers"] = [{"metadata": {"ownerReferences": [{"kind": owner}]}, "spec": spec}]
+    api["deployments/web"] = {"spec": {"replicas": replicas, "template": {"metadata": {"labels": {"a": label}}}}}
+    api.update({"pods": pods(**BIND), "services/web": SERVICE, "endpointslices": []})
+    assert list(codes(api)) == [code]
+
+
 def test_leader_service_is_not_called_empty_while_its_group_changes_its_leader(api):
     selector = {"habitat.sh/service": "redis", "habitat.sh/leader": "true"}
     api.update({"pods": pods(**BIND), "services/web": SERVICE | {"spec": SERVICE["spec"] | {"selector": selector}}})

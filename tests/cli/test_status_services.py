@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from testbed.processes.command_line import inject_with_engine, template
+from testbed.samples.other_webhooks import add_istio
 from testbed.samples.ring_pods import stored
 from testbed.servers.apiserver import FakeApiServer
 from tests.support.kubelet_events import NO_SHELL, NOT_RUNNING, probe_event
@@ -267,6 +268,21 @@ def test_service_that_nothing_checks_gets_a_note(
     hooks: tuple[str, ...], container: dict[str, Any], expected: list[str], api: FakeApiServer
 ) -> None:
     assert list(findings(api, GroupSummary(frozenset(hooks)), pods=pods(container=container))) == expected
+
+
+@pytest.mark.parametrize("ready", [True, False])
+@pytest.mark.parametrize(
+    "manifest",
+    [
+        {"ready-port": "6379"},
+        {"container": {"readinessProbe": {"httpGet": {"port": 9631, "path": "/services/redis/default/health"}}}},
+    ],
+)
+def test_findings_are_the_same_after_istio_has_rewritten_the_probes(manifest, ready, api: FakeApiServer) -> None:
+    [pod] = pods(ready=ready, **manifest)
+    before = list(findings(api, GroupSummary(frozenset()), pods=[pod], log=log(STARTED)))
+    add_istio(pod)
+    assert list(findings(api, GroupSummary(frozenset()), pods=[pod], log=log(STARTED))) == before
 
 
 @pytest.mark.parametrize(

@@ -92,7 +92,7 @@ def test_startup_probe_is_current_after_defaults_and_a_mesh(liveness) -> None:
     pod = patched(original)
     fill_in_defaults(pod)
     assert "startupProbe" not in uninject(pod)["spec"]["containers"][0]
-    other_webhooks.rewrite_probes(pod)
+    other_webhooks.add_istio(pod)
     outcome = inject(pod)
     assert (outcome.reason, outcome.advice) == (Reason.ALREADY_CURRENT, ())
 

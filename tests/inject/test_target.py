@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from testbed.samples.other_webhooks import add_istio
 from testbed.samples.pods import a_pod, variable, with_redis
 from webhook.inject import EngineSettings, InjectionContext, inject
 
@@ -54,6 +55,22 @@ def test_container_of_the_service_is_chosen_beside_an_unknown_sidecar(annotation
 )
 def test_target_stays_beside_a_real_sidecar_with_the_name_of_the_service(application, sidecar) -> None:
     assert target({"service": "envoy"}, sidecar, application) == "app"
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "wanted"),
+    [
+        (container("vault-agent"), container("web"), "web"),
+        (container("cloud-sql-proxy"), container("app", "acme/web:1"), "app"),
+        (container("envoy", f"acme/web:{RELEASE}"), container("web"), "envoy"),
+        (container("envoy"), container("other"), "envoy"),
+        (container("app"), container("web"), "app"),
+    ],
+)
+def test_sidecar_is_not_the_target_only_because_istio_has_made_it_the_default(first, second, wanted) -> None:
+    pod = a_pod({"service": "web"}, spec={"containers": [first, second]})
+    add_istio(pod)
+    assert inject(pod).container == wanted
 
 
 def test_name_of_the_service_yields_to_what_the_user_and_the_policy_say() -> None:

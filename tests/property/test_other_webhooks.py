@@ -13,7 +13,7 @@ from webhook.inject import Reason, apply, inject, lifecycle, startup, uninject
 CHANGES = [
     others.drop_sleep_action,
     others.drop_newer_fields,
-    others.rewrite_probes,
+    others.add_istio,
     others.wrap_probes,
     others.mirror_images,
     others.add_proxy,

@@ -18,6 +18,7 @@ from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.annotations.spec import SupervisorSpec
 from webhook.inject.annotations.variables import escape_references, is_unresolved
 from webhook.inject.env import Variable, from_secret
+from webhook.inject.mesh import ISTIO_PROBES
 from webhook.inject.probes import GATEWAY_TOKEN_VARIABLE
 from webhook.inject.shell import Evidence, Shell
 from webhook.inject.signs import keeps_entrypoint
@@ -34,9 +35,6 @@ _GUARD = {"name": GUARD_VARIABLE, "value": f"$({GATEWAY_TOKEN_VARIABLE})+0"}
 An empty token leaves the gateway open, and the kubelet only checks that it exists. This value is a number only if the
 token is empty. The Supervisor ignores any other text, and a gateway with zero threads fails before it opens its port.
 """
-
-_ISTIO_PROBES = "ISTIO_KUBE_APP_PROBERS"
-"""Istio moves probes into this variable of its proxy, as compact JSON (pkg/kube/inject/app_probe.go)."""
 
 _LOG_MODULES = ("habitat_core::env", "habitat_core", "")
 """The module that logs the token as a warning, followed by those from which it inherits its level."""
@@ -116,7 +114,7 @@ def _handlers_without_token(pod: Mapping[str, Any], spec: SupervisorSpec) -> Ite
     moved_request = re.compile(rf'(?<!"tcpSocket":{{)"port":{spec.options.http_port}\b')
     for container in containers_of(pod):
         for variable in sequence(container, "env"):
-            if variable.get("name") == _ISTIO_PROBES and moved_request.search(variable.get("value") or ""):
+            if variable.get("name") == ISTIO_PROBES and moved_request.search(variable.get("value") or ""):
                 yield "a probe that Istio has rewritten"
         handlers = {name: mapping(container, name) for name in PROBES}
         handlers |= {name: mapping(mapping(container, "lifecycle"), name) for name in ("postStart", "preStop")}

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import Any, NamedTuple
 
-from webhook.common.objects.raw import annotations_of, containers_of, mapping
+from webhook.common.objects.raw import annotations_of, containers_of, mapping, objects, string
 from webhook.inject.annotations.context import InjectionContext
 
 _PROXIES = frozenset({"consul-dataplane", "envoy", "envoy-sidecar", "istio-proxy", "kuma-sidecar", "linkerd-proxy"})
@@ -17,6 +19,9 @@ _REQUESTS = (
     "sidecar.istio.io/inject",
 )
 """The labels and annotations that request a proxy. A pod template has only these, because the proxy is added later."""
+
+ISTIO_PROBES = "ISTIO_KUBE_APP_PROBERS"
+"""Istio moves probes into this variable of its proxy, as compact JSON (pkg/kube/inject/app_probe.go)."""
 
 _PORT_RANGE = re.compile(r"([0-9]{1,5})(?:-([0-9]{1,5}))?")
 _MAX_VALUE_LENGTH = 1024
@@ -54,6 +59,18 @@ def has_proxy(pod: Mapping[str, Any]) -> bool:
     return any(value in _ENABLED for value in values) or any(
         container.get("name") in _PROXIES for container in containers_of(pod)
     )
+
+
+def original_probe(pod: Mapping[str, Any], probe: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Return the action that Istio's agent performs for a rewritten probe. Return any other probe as it is."""
+    path = string(mapping(probe, "httpGet"), "path")
+    if path.startswith("/app-health/"):
+        variables = (variable for container in containers_of(pod) for variable in objects(container, "env"))
+        text = next((string(variable, "value") for variable in variables if variable.get("name") == ISTIO_PROBES), "")
+        with suppress(ValueError, RecursionError):
+            if isinstance(moved := json.loads(text), dict):
+                return mapping(moved, path) or probe
+    return probe
 
 
 def inherited_settings(namespace: Mapping[str, Any]) -> dict[str, str]:

@@ -13,6 +13,7 @@ from webhook.inject.annotations.problems import Problem, ProblemCollector
 from webhook.inject.signs import Container, has_supervisor_args, image_of, shows_supervisor
 
 DEFAULT_CONTAINER = "kubectl.kubernetes.io/default-container"
+_ISTIO_STATUS = "sidecar.istio.io/status"
 
 SIDECARS = frozenset(
     {
@@ -84,7 +85,7 @@ def find_target(
     """
     containers: list[Container] = [c if isinstance(c, dict) else {} for c in sequence(spec, "containers")]
     names = [str(container.get("name", "")) for container in containers]
-    for name in (earlier, annotations.get(DEFAULT_CONTAINER)) if requested is None else (requested,):
+    for name in (earlier, _default_container(containers, annotations)) if requested is None else (requested,):
         if name in names:
             return _build_target(names.index(name), containers[names.index(name)])
     if requested is None:
@@ -101,6 +102,20 @@ def find_target(
                     return _build_target(index, container, native_sidecar=True)
                 what = f"{quote_value(requested)} is an init container, which must end before the pod starts"
     return Problem(PREFIX + "container", what, f"set it to one of: {list_names(names)}")
+
+
+def _default_container(containers: list[Container], annotations: Mapping[str, Any]) -> str | None:
+    """Return kubectl's default container, unless it is a sidecar that only Istio seems to have named.
+
+    Istio's injector names the first container (istio/istio, istio-discovery/files/injection-template.yaml).
+    """
+    default, service = string(annotations, DEFAULT_CONTAINER), _service_name(annotations)
+    if _ISTIO_STATUS in annotations and default in SIDECARS and containers and containers[0].get("name") == default:
+        first = containers[0]
+        named = [container for container in containers if service in (container.get("name"), _image_name(container))]
+        if named and first not in named and not (shows_supervisor(first) or has_supervisor_args(first)):
+            return None
+    return default or None
 
 
 def _choose_unnamed(

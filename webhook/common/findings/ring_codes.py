@@ -244,6 +244,12 @@ class RingCode(FindingKind, Enum):
         "A bind names a Service that leads to no pod, so connections to it fail.",
         "Start its pods, or correct its selector: kubectl describe service NAME.",
     )
+    BOUND_SERVICE_IDLE = (
+        "BoundServiceIdle",
+        Severity.NOTE,
+        "A bind names a Service whose workload an autoscaler, such as KEDA, has scaled to zero.",
+        "Connections fail until the autoscaler starts a pod. If the consumers cannot wait, raise its minimum to 1.",
+    )
     BOUND_GROUP_WITHOUT_PEERS = (
         "BoundGroupWithoutPeers",
         Severity.ERROR,

@@ -24,6 +24,7 @@ from webhook.controller.follow.rollout import KINDS
 from webhook.diagnosis.channels import FollowerStatus
 from webhook.diagnosis.cluster.cache import CACHE_SECONDS, ResponseCache
 from webhook.diagnosis.cluster.connection import api_errors, connect
+from webhook.diagnosis.cluster.idle_workloads import idle_pod_labels
 from webhook.diagnosis.cluster.pod_logs import MAX_LOGS, ObservedPod, PodLogs
 from webhook.diagnosis.cluster.reach import InstallationReach
 from webhook.diagnosis.cluster.refusals import NO_REFUSALS, read_refusals
@@ -221,7 +222,8 @@ class RingReader:
         return {key: raw for key, raw in found.items() if raw is not None}
 
     def _read_bound_service(self, namespace: str, name: str) -> BindTarget | None:
-        found = bound_service(self.client.get(path_to("/api/v1/namespaces", namespace, "services", name)))
+        stored = self.client.get(path_to("/api/v1/namespaces", namespace, "services", name))
+        found = bound_service(stored)
         if not found.cluster_ip:
             return BindTarget(found)
         path = collection_path("/apis/discovery.k8s.io/v1", "endpointslices", namespace)
@@ -232,7 +234,12 @@ class RingReader:
         endpoints = (endpoint for raw in slices or () if raw.get("ports") for endpoint in sequence(raw, "endpoints"))
         # An endpoint without the condition counts as ready (Kubernetes API reference, EndpointConditions).
         is_ready = any(mapping(endpoint, "conditions").get("ready") is not False for endpoint in endpoints)
-        return BindTarget(found, is_empty=slices is not None and not is_ready)
+        if slices is None or is_ready:
+            return BindTarget(found)
+        selector = mapping(mapping(stored, "spec"), "selector")
+        idle = self._cached(("idle", namespace), partial(idle_pod_labels, self.client, namespace), [])
+        is_idle = bool(selector) and any(selector.items() <= labels.items() for labels in idle)
+        return BindTarget(found, is_empty=True, is_idle=is_idle)
 
     def _missing_mounts(self, pods: Iterable[ObservedPod], now: float) -> dict[str, UnreadyReason]:
         """Return which Secret or ConfigMap keeps each pod from starting. Pods with the same mounts share the result."""

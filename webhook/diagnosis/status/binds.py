@@ -39,6 +39,11 @@ def check_binds(facts: RingFacts) -> Iterator[Finding]:
         if fault := find_fault(found.service, bind):
             if is_elsewhere:
                 yield describe_bind_problem(facts.ring, replace(fault, target=name), pod_names(pods, facts.ring))
+        elif found.is_idle:
+            message = (
+                f"{facts.names(pods)}: an autoscaler has scaled the Service {name} of the bind {bind.name} to 0 pods"
+            )
+            yield Finding(RingCode.BOUND_SERVICE_IDLE, message, tuple(map(full_name, pods)))
         elif found.service and found.is_empty and not _selects_any(found.service, facts.cluster.pods):
             message = f"{facts.names(pods)}: the Service {name} of the bind {bind.name} has no ready endpoint"
             yield Finding(RingCode.BOUND_SERVICE_EMPTY, message, tuple(map(full_name, pods)))

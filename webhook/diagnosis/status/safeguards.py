@@ -18,6 +18,7 @@ from webhook.inject import config_script, launch_script, record, saved_state, sh
 from webhook.inject.annotations.config_from_env import template_variables
 from webhook.inject.annotations.consistency import config_variable
 from webhook.inject.annotations.variables import referenced_names
+from webhook.inject.mesh import original_probe
 from webhook.inject.startup import checked_ports, required_port
 from webhook.rings.core.pods import RingPod
 
@@ -84,10 +85,9 @@ def read_safeguards(pod: Mapping[str, Any], ring_pod: RingPod) -> Safeguards | N
     if injection is None:
         return None
     container: Mapping[str, Any] = next((c for c in containers_of(pod) if c.get("name") == injection.container), {})
-    own_probes = {
-        name for name in ("readinessProbe", "startupProbe") if container.get(name) and not injection.has_created(name)
-    }
-    startup = {} if "startupProbe" in own_probes else mapping(container, "startupProbe")
+    probes = {name: original_probe(pod, mapping(container, name)) for name in ("readinessProbe", "startupProbe")}
+    own_probes = {name for name, probe in probes.items() if probe and not injection.has_created(name)}
+    startup = {} if "startupProbe" in own_probes else probes["startupProbe"]
     ports, required = checked_ports(startup), required_port(startup)
     service = ring_pod.service_group.partition(".")[0]
     env = {variable.get("name"): variable for variable in sequence(container, "env")}
@@ -106,7 +106,7 @@ def read_safeguards(pod: Mapping[str, Any], ring_pod: RingPod) -> Safeguards | N
         protection=protection,
         clustering=read_clustering(pod, container, injection, protection),
         image=read_image_advice(pod, container, injection),
-        has_own_probe=any(not asks_supervisor(mapping(container, name), service) for name in own_probes),
+        has_own_probe=any(not asks_supervisor(probes[name], service) for name in own_probes),
         optional_ports=None if ports is None or required else tuple(ports),
         required_port=required,
         labels=mapping(mapping(pod, "metadata"), "labels"),

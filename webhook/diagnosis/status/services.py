@@ -50,6 +50,8 @@ class BindTarget:
     service: BoundService | None
     is_empty: bool = False
     """Whether it is known to have no ready endpoint."""
+    is_idle: bool = False
+    """Whether it is empty because an autoscaler has scaled its workload to zero."""
 
 
 @dataclass(frozen=True, slots=True)
