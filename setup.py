@@ -4,7 +4,6 @@ Everything else about the package is in pyproject.toml.
 """
 
 import os
-import re
 import runpy
 from pathlib import Path
 
@@ -29,9 +28,9 @@ class BuildWithCommit(build_py):
 
 
 def readme() -> str:
-    """Return README.md without diagrams, which package indexes do not draw, and with links that work there."""
+    """Return README.md with links that work on package indexes."""
     project = runpy.run_path("webhook/__init__.py")
-    text = re.sub(r"```mermaid\n.*?\n```\n\n", "", Path("README.md").read_text(encoding="utf-8"), flags=re.DOTALL)
+    text = Path("README.md").read_text(encoding="utf-8")
     absolute = runpy.run_path("webhook/common/runtime/links.py")["make_links_absolute"]
     return absolute(text, project["REPOSITORY"], project["__version__"])
 

@@ -187,7 +187,7 @@ def test_wheel_installs_the_command_line_alone(released: Path, tmp_path: Path) -
     fields = ("Project-URL: Documentation, ", "Classifier: ", "License-Expression: ", "Content-Type: text/m")
     assert [field for field in fields if field not in header] == []
     assert readme.startswith("# habitat-webhook\n")
-    assert "mermaid" not in readme
+    assert "mermaid" not in readme, "package indexes do not draw diagrams"
     assert relative_links(readme) == []
     subprocess.run([sys.executable, "-m", "pip", "install", "-q", "--no-deps", "--target", tmp_path, wheel], check=True)
     command = [sys.executable, "-P", tmp_path / "bin" / "habitat-webhook", "version", "--client"]

@@ -25,6 +25,7 @@ from testbed.samples.pods import a_pod
 from testbed.samples.reviews import SERVICE, encode_json, pod, review
 from tests.admission.server.audited import USER, Audited
 from tests.admission.stateful_sets import OWNER, deletion_review
+from tests.support.outages import kills_server
 from webhook.common.objects import keyless
 from webhook.inject import apply
 
@@ -275,6 +276,7 @@ def test_serve_uses_all_of_its_permissions_and_needs_no_others(env: Environment)
     assert audit.forbidden(calls) == []
 
 
+@kills_server
 def test_cached_namespaces_are_used_during_an_api_server_outage(env: Environment) -> None:
     namespace = env.namespace("kept", group="blue")
     env.cluster.wait("the watch to deliver it", lambda: is_cached(env.server, namespace))

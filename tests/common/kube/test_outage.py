@@ -14,12 +14,14 @@ from tests.common.kube.conftest import CapturedLog, assert_api_error
 from tests.common.kube.test_election import Candidate
 from tests.common.kube.test_events import recording, service
 from tests.common.kube.test_informer import running, values
+from tests.support.outages import kills_server
 from webhook.common.findings.event_reasons import EventReason
 from webhook.common.kube.client import ApiError, Client
 
 MAPS = "/api/v1/namespaces/default/configmaps"
 
 
+@kills_server
 @pytest.mark.usefixtures("programs")
 def test_informer_election_and_events_survive_an_outage(log: CapturedLog) -> None:
     """One test covers all three, because an outage takes seconds."""
@@ -51,6 +53,7 @@ def test_informer_election_and_events_survive_an_outage(log: CapturedLog) -> Non
     assert log.with_message("informer recovered")
 
 
+@kills_server
 @pytest.mark.usefixtures("programs")
 def test_informer_recovers_from_a_restore_of_etcd(log: CapturedLog, tmp_path: Path) -> None:
     """The restored server accepts a watch from a version that it has not reached, and reports nothing."""

@@ -10,7 +10,7 @@ import sys
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
-from typing import Any
+from typing import Any, NamedTuple
 
 from webhook.admission.protection import read_protection
 from webhook.common.names.keys import AWAITED_MEMBERS, CONFIG_GENERATION, PEERS, PREFIX, SWITCHOVER, SWITCHOVER_REFUSED
@@ -83,27 +83,19 @@ def ring_pod(pod: Mapping[str, Any]) -> RingPod:
     target = _find_by_name(containers_of(pod), container)
     container_status = _container_status(status, container)
     running, started = _container_start(container_status)
-    namespace = sys.intern(str(metadata.get("namespace") or ""))
-    label = labels.get(RING_LABEL) or labels.get(JOINS_LABEL) or ""
-    peers = _bounded_annotation(annotations.get(PEERS))
-    conditions = {str(condition.get("type")): condition for condition in sequence(status, "conditions")}
-    condition, containers_ready = mapping(conditions, "Ready"), mapping(conditions, "ContainersReady").get("status")
+    namespace = sys.intern(_text(metadata, "namespace"))
+    label = _text(labels, RING_LABEL) or _text(labels, JOINS_LABEL)
+    ring = _parse_ring(label, namespace)
+    readiness = _readiness(spec, status)
+    finished = status.get("phase") in _FINISHED_PHASES
     has_leader_topology = labels.get(PREFIX + "topology") == "leader"
-    ready, transition = condition.get("status") == "True", _parse_time(condition.get("lastTransitionTime"))
-    key = mapping(mapping(_find_by_name(sequence(target, "env"), RING_KEY[0]), "valueFrom"), "secretKeyRef")
-    ring, token = (
-        _parse_ring(label, namespace),
-        _find_by_name(reversed(sequence(target, "env")), GATEWAY_TOKEN_VARIABLE),
-    )
-    token_secret = mapping(mapping(token, "valueFrom"), "secretKeyRef").get("name")
     binds = _service_binds(target, namespace)
-    script_files = objects(mapping(mapping(volumes, SCRIPT_VOLUME), "downwardAPI"), "items")
     owner = pod_owner(metadata)
     hash_label, template_hash = template_label(labels, owner.name)
     return RingPod(
         namespace=namespace,
-        name=str(metadata.get("name") or ""),
-        uid=str(metadata.get("uid") or ""),
+        name=_text(metadata, "name"),
+        uid=_text(metadata, "uid"),
         ring=ring,
         ring_label=sys.intern(label),
         has_peers_file=PEERS_VOLUME in volumes,
@@ -114,56 +106,40 @@ def ring_pod(pod: Mapping[str, Any]) -> RingPod:
         has_leader_topology=has_leader_topology,
         address=_address(status, _port("gossip_port", injection, target)),
         created=_parse_time(metadata.get("creationTimestamp")) or 0.0,
-        terminating_or_finished=metadata.get("deletionTimestamp") is not None
-        or status.get("phase") in _FINISHED_PHASES,
+        terminating_or_finished=metadata.get("deletionTimestamp") is not None or finished,
         deletion_deadline=_parse_time(metadata.get("deletionTimestamp")),
-        finished=status.get("phase") in _FINISHED_PHASES,
+        finished=finished,
         optional_ports=_ports_to_check(spec, checked_ports(mapping(target, "startupProbe")) or ()),
         service_ports=_ports_to_check(spec, _service_ports(injection, target)) if has_leader_topology else (),
         running_since=running,
         has_started=started,
         lacks_reference=mapping(mapping(container_status, "state"), "waiting").get("reason") == _CONFIG_ERROR,
-        ready=ready,
+        ready=readiness.ready,
         has_readiness_probe=bool(target.get("readinessProbe")),
-        # The node controller changes only Ready (MarkPodsNotReady in Kubernetes' pkg/controller/util/node).
-        node_lost=condition.get("status") == "False" and containers_ready == "True" and not spec.get("readinessGates"),
+        node_lost=readiness.node_lost,
         node=sys.intern(_bounded_name(spec.get("nodeName"))),
-        # Blank lines are kept, because a write tests for the exact old value and must repair them.
-        peers=None if peers is None else tuple(peers.split("\n")) if peers else (),
-        peers_written_at=_parse_time(next(_managed_fields(metadata, PEERS_MANAGER), {}).get("time")) or 0.0,
-        waits_for_ring=any(item.get("path") == MEMBERS_FILE for item in script_files),
+        peers=_peers(annotations),
+        peers_written_at=_peers_written_at(metadata),
+        waits_for_ring=_waits_for_ring(volumes),
         awaited_members=_bounded_annotation(annotations.get(AWAITED_MEMBERS)),
         config=_mounted_config(volumes, annotations, status),
-        key=KeyUse(
-            secret=_bounded_name(key.get("name")),
-            present=_has_ring_key(target),
-            declined=annotations.get(PREFIX + "ring-key") == "none",
-            entry=sys.intern(_bounded_name(key.get("key")) or RING_KEY[1]),
-        ),
+        key=_key_use(target, annotations),
         service_binds=binds,
         cluster_domain=_cluster_domain(target) if binds else "",
         selectable=selectable(labels, containers_of(pod)),
         owner=owner,
-        gateway=Gateway(
-            hostname=_hostname(metadata, spec),
-            hostname_override=_bounded_name(spec.get("hostnameOverride")),
-            port=_port("http_port", injection, target),
-            tls=any(str(word).startswith("--certs") for word in sequence(target, "args")),
-            has_token=bool(token.get("value") or token.get("valueFrom")),
-            managed_token=ring is not None and token_secret == ring.token_secret_in(namespace),
-        ),
+        gateway=_gateway(pod, injection, target, ring),
         leader_label=LEADS if labels.get(LEADER_LABEL) == LEADS else "",
-        has_stray_label=(labels.get(LEADER_LABEL) or LEADS) != LEADS,
+        has_stray_label=_text(labels, LEADER_LABEL) not in ("", LEADS),
         has_deletion_cost=DELETION_COST in annotations,
-        owns_deletion_cost=DELETION_COST in annotations
-        and any(map(_owns_cost, _managed_fields(metadata, LEADER_MANAGER))),
+        owns_deletion_cost=_owns_deletion_cost(metadata),
         template_hash=sys.intern(template_hash),
         template_label=hash_label,
         image=sys.intern(_bounded_name(target.get("image"))),
-        unready_since=None if ready else transition,
+        unready_since=readiness.unready_since,
         accepted_at=_parse_time(status.get("startTime")),
-        ready_since=transition if ready else None,
-        follower_label=sys.intern(labels.get(FOLLOWER_LABEL) or ""),
+        ready_since=readiness.ready_since,
+        follower_label=sys.intern(_text(labels, FOLLOWER_LABEL)),
         switchover=_bounded_annotation(annotations.get(SWITCHOVER)),
         switchover_refused=_bounded_name(annotations.get(SWITCHOVER_REFUSED)),
         controller_picks_leader=labels.get(APPOINTMENT_LABEL) != "none",
@@ -172,6 +148,71 @@ def ring_pod(pod: Mapping[str, Any]) -> RingPod:
         data_volume=data_volume(spec, target, labels.get(SELECTOR, "")),
         unhealthy_after=_parse_int_label(labels.get(UNHEALTHY_AFTER_LABEL)),
         resource_version=int(metadata.get("resourceVersion") or 0),
+    )
+
+
+def _text(fields: Mapping[str, Any], key: str) -> str:
+    return str(fields.get(key) or "")
+
+
+class _Readiness(NamedTuple):
+    ready: bool
+    ready_since: float | None = None
+    unready_since: float | None = None
+    node_lost: bool = False
+
+
+def _readiness(spec: Mapping[str, Any], status: Mapping[str, Any]) -> _Readiness:
+    conditions = {str(condition.get("type")): condition for condition in sequence(status, "conditions")}
+    condition, containers_ready = mapping(conditions, "Ready"), mapping(conditions, "ContainersReady").get("status")
+    since = _parse_time(condition.get("lastTransitionTime"))
+    if condition.get("status") == "True":
+        return _Readiness(ready=True, ready_since=since)
+    # The node controller changes only Ready (MarkPodsNotReady in Kubernetes' pkg/controller/util/node).
+    node_lost = condition.get("status") == "False" and containers_ready == "True" and not spec.get("readinessGates")
+    return _Readiness(ready=False, unready_since=since, node_lost=node_lost)
+
+
+def _peers(annotations: Mapping[str, Any]) -> tuple[str, ...] | None:
+    """Keep blank lines, because a write tests for the exact old value and must repair them."""
+    text = _bounded_annotation(annotations.get(PEERS))
+    if text is None:
+        return None
+    return tuple(text.split("\n")) if text else ()
+
+
+def _peers_written_at(metadata: Mapping[str, Any]) -> float:
+    return _parse_time(next(_managed_fields(metadata, PEERS_MANAGER), {}).get("time")) or 0.0
+
+
+def _waits_for_ring(volumes: Mapping[str, Any]) -> bool:
+    files = objects(mapping(mapping(volumes, SCRIPT_VOLUME), "downwardAPI"), "items")
+    return any(file.get("path") == MEMBERS_FILE for file in files)
+
+
+def _key_use(container: Mapping[str, Any], annotations: Mapping[str, Any]) -> KeyUse:
+    reference = mapping(mapping(_find_by_name(sequence(container, "env"), RING_KEY[0]), "valueFrom"), "secretKeyRef")
+    return KeyUse(
+        secret=_bounded_name(reference.get("name")),
+        present=_has_ring_key(container),
+        declined=annotations.get(PREFIX + "ring-key") == "none",
+        entry=sys.intern(_bounded_name(reference.get("key")) or RING_KEY[1]),
+    )
+
+
+def _gateway(
+    pod: Mapping[str, Any], injection: record.InjectionRecord | None, container: Mapping[str, Any], ring: Ring | None
+) -> Gateway:
+    metadata, spec = mapping(pod, "metadata"), mapping(pod, "spec")
+    token = _find_by_name(reversed(sequence(container, "env")), GATEWAY_TOKEN_VARIABLE)
+    token_secret = mapping(mapping(token, "valueFrom"), "secretKeyRef").get("name")
+    return Gateway(
+        hostname=_hostname(metadata, spec),
+        hostname_override=_bounded_name(spec.get("hostnameOverride")),
+        port=_port("http_port", injection, container),
+        tls=any(str(word).startswith("--certs") for word in sequence(container, "args")),
+        has_token=bool(token.get("value") or token.get("valueFrom")),
+        managed_token=ring is not None and token_secret == ring.token_secret_in(_text(metadata, "namespace")),
     )
 
 
@@ -291,6 +332,11 @@ def _container_start(container_status: Mapping[str, Any]) -> tuple[float | None,
 
 def _managed_fields(metadata: Mapping[str, Any], manager: str) -> Iterator[dict[str, Any]]:
     return (entry for entry in sequence(metadata, "managedFields") if entry.get("manager") == manager)
+
+
+def _owns_deletion_cost(metadata: Mapping[str, Any]) -> bool:
+    has_cost = DELETION_COST in mapping(metadata, "annotations")
+    return has_cost and any(map(_owns_cost, _managed_fields(metadata, LEADER_MANAGER)))
 
 
 def _owns_cost(entry: Mapping[str, Any]) -> bool:

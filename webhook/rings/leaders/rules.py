@@ -85,22 +85,29 @@ def _is_joining(group: Group, record: Record, member: Member) -> bool:
 def _may_keep_its_quorum(group: Group, record: Record, silent_since: float, apart: Sequence[Member]) -> bool:
     """Return whether an unreachable leader may never step down, because it misses less than half of its voters.
 
-    It has never heard of containers that have started since it last answered, and does not know that a pod on its side
-    was deleted. A member that is back from the same cut has kept up its quorum, unless it was told to hand over.
-    A voter whose pod is gone may have announced its departure, which lowers that quorum.
+    For example, A leads B and C, and then the controller cannot reach A:
+
+    | case | A's side | A's voters | A keeps its quorum |
+    |---|---|---|---|
+    | A is cut off alone. | A | 3 | no, so B or C may be appointed |
+    | A and B are cut off on one node, and D replaces B. | A, B | 3 | yes, although C and D seem a majority |
+    | The pods of B and C are gone, and D and E have replaced them. | A | 1 | yes, if it has heard of both departures |
     """
     leader = group.running_leader(record)
     is_notified = record.phase is Phase.HANDING_OVER
-    its_side = [
-        member
-        for member in group.members
-        if member in apart
-        or (member.is_abandoned(group.now) and member.pod.node == leader.pod.node)
-        or (member.reaches(leader) and not is_notified)
-    ]
-    may_serve = leader in apart and not is_fenced(group, record, leader)
+
+    def is_on_its_side(member: Member) -> bool:
+        # The leader does not know that a pod on its own node was deleted.
+        is_deleted_beside_it = member.is_abandoned(group.now) and member.pod.node == leader.pod.node
+        # A member that is back from the same cut has kept up its quorum, unless the leader was told to hand over.
+        still_supports_it = member.reaches(leader) and not is_notified
+        return member in apart or is_deleted_beside_it or still_supports_it
+
+    # The leader has never heard of later pods, and a voter whose pod is gone may have announced its departure.
     remaining = sum(member.pod.created <= silent_since for member in group.members)
-    return may_serve and 2 * len(its_side) > min(record.voters or len(record.in_sync), remaining)
+    voters = min(record.voters or len(record.in_sync), remaining)
+    may_serve = leader in apart and not is_fenced(group, record, leader)
+    return may_serve and 2 * sum(map(is_on_its_side, group.members)) > voters
 
 
 def dead_members_may_depart(group: Group, record: Record) -> bool:

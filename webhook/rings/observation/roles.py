@@ -3,6 +3,10 @@
 The launcher restarts a Supervisor that has panicked. The new one adopts the running service when it first sees a
 finished election, and runs no hook for that result (testbed/supervisor.md#restarts). It runs one when the result
 changes again.
+
+For example, a service follows A when its Supervisor restarts, and B is elected meanwhile. The new Supervisor skips the
+hook for B, so the service still follows A. That is `Adoption(follows=A, skipped=B)`. Electing B again changes nothing,
+but any other leader makes the Supervisor run the hook.
 """
 
 from __future__ import annotations
@@ -16,33 +20,46 @@ from webhook.rings.gossip.timings import MAIN_LOOP_SECONDS
 _HOOK_SECONDS = 3 * MAIN_LOOP_SECONDS
 """A service has taken a new role if its Supervisor has run for this long after its census showed the result."""
 
+_UNKNOWN_LEADER = ""
+_NO_RESULT = ""
+"""These two stand in for the id of a leader."""
+_NEXT_CENSUS = math.inf
+"""Stands in for the time of a census that has not been read yet. It is later than every real time."""
+
 
 @dataclass(frozen=True, slots=True)
 class Adoption:
     """A service for which its restarted Supervisor has not run a hook yet."""
 
-    follows: str = ""
-    """The id of the leader that the service follows, or "" if that is unknown."""
-    skipped: str = ""
-    """The id of the leader for which the hook was skipped, or "" while the Supervisor has seen no result."""
+    follows: str = _UNKNOWN_LEADER
+    """The id of the leader that the service follows."""
+    skipped: str = _NO_RESULT
+    """The id of the leader for which the hook was skipped."""
     may_have_run_hook: bool = field(default=False, compare=False)
     """Whether the Supervisor may have run one unseen. That matters only if it restarts again."""
 
+    def runs_hook_for(self, leader_id: str) -> bool:
+        """Return whether this result would run the hook: it is neither the first one, nor a repetition of that."""
+        return self.skipped not in (_NO_RESULT, leader_id)
+
     def misses(self, leader_id: str) -> bool:
         """Return whether the service would not follow this leader, even if its Supervisor did."""
-        return self.follows != leader_id and self.skipped in ("", leader_id)
+        return self.follows != leader_id and not self.runs_hook_for(leader_id)
 
 
 @dataclass(frozen=True, slots=True)
 class _ConfirmedResult:
     """The last result of an election that a Supervisor's census has shown."""
 
-    leader: str = ""
+    leader: str = _NO_RESULT
     term: int = 0
     since: float = 0.0
-    """Since when the Supervisor is known to have had no other. If that is in the future, the next census sets it."""
+    """Since when the Supervisor is known to have had no other result. 0 means since its start."""
     was_applied_before_cut: bool = False
     """Whether the service had this role when the controller lost contact, until the next result or census."""
+
+    def is_replaced_by(self, leader_id: str) -> bool:
+        return self.leader not in (_NO_RESULT, leader_id)
 
     def is_applied_at(self, time: float) -> bool:
         return time - self.since >= _HOOK_SECONDS
@@ -77,24 +94,24 @@ class RoleCheck:
         return has_restarted
 
     def _followed_leader(self, time: float) -> str:
-        """Return the id of the leader that the service followed at a time, or "" if that is unknown."""
+        """Return the id of the leader that the service followed at a time."""
         if self.adoption:
-            return "" if self.adoption.may_have_run_hook else self.adoption.follows
-        return self._result.leader if self._result.is_applied_at(time) else ""
+            return _UNKNOWN_LEADER if self.adoption.may_have_run_hook else self.adoption.follows
+        return self._result.leader if self._result.is_applied_at(time) else _UNKNOWN_LEADER
 
     def record_result(self, leader_id: str) -> None:
         """Store that the Supervisor was sent a result. It may run the hook and end before its census is read."""
-        if self.adoption and self.adoption.skipped not in ("", leader_id):
-            self.adoption = replace(self.adoption, follows="")
-        elif self._result.leader not in ("", leader_id):
-            self._result = replace(self._result, since=math.inf)
+        if self.adoption and self.adoption.runs_hook_for(leader_id):
+            self.adoption = replace(self.adoption, follows=_UNKNOWN_LEADER)
+        elif self._result.is_replaced_by(leader_id):
+            self._result = replace(self._result, since=_NEXT_CENSUS)
         self._result = replace(self._result, was_applied_before_cut=False)
 
     def record_gap(self, until: float) -> None:
         """Store that the Supervisor may have got results that this controller has missed.
 
-        If `until` is in the future, the gap lasts until the next census is recorded. It matters only for the next
-        restart: a Supervisor that has already restarted skips one result, and runs the hook for each later change.
+        The gap matters only for the next restart: a Supervisor that has already restarted skips one result, and
+        runs the hook for each later change.
         """
         self._result = replace(self._result, since=max(self._result.since, until))
         if self.adoption:
@@ -107,7 +124,7 @@ class RoleCheck:
         """
         if self.adoption is None and self._result.is_applied_at(since):
             self._result = replace(self._result, was_applied_before_cut=True)
-        self.record_gap(math.inf)
+        self.record_gap(until=_NEXT_CENSUS)
 
     def record_census(self, leader_id: str, term: int, now: float) -> None:
         """Store the leader of a finished election in the Supervisor's census."""
@@ -118,6 +135,6 @@ class RoleCheck:
             self.adoption = replace(adoption, skipped=leader_id)
             self._result = replace(last, was_applied_before_cut=False)
             return
-        runs_hook = last.leader not in ("", leader_id) or (adoption and adoption.skipped)
+        runs_hook = last.is_replaced_by(leader_id) or (adoption and adoption.skipped != _NO_RESULT)
         self.adoption = None
         self._result = _ConfirmedResult(leader_id, term, since=now if runs_hook else min(last.since, now))

@@ -3,7 +3,7 @@
 Data comes before speed. The leader moves as seldom as possible, and to the member that is most likely to have the data.
 CloudNativePG and Patroni also move the primary last, and only to a replica that has caught up.
 
-`RULES` lists the only reasons for a handover, and `copies.order` chooses the next leader. A rollout alone is no
+`RULES` lists the only reasons for a handover, and `data.order` chooses the next leader. A rollout alone is no
 reason: the leader's pod has a deletion cost, so a Deployment replaces it last.
 """
 
@@ -50,7 +50,7 @@ class RunningLeader:
 
     def waits_for_repair_of(self, successor: Member) -> bool:
         """Return whether the service of a member would miss its appointment, and there is time to repair its role."""
-        return self.can_wait and successor.misses(successor)
+        return self.can_wait and successor.would_miss_promotion
 
     @property
     def followers(self) -> list[Member]:
@@ -84,7 +84,7 @@ def switchover_is_forced(running: RunningLeader) -> bool:
 
 def service_has_wrong_role(running: RunningLeader) -> bool:
     """Hand over if the leader's service has missed its appointment. Its next change of role runs the hook again."""
-    return running.member.has_wrong_role and running.member.misses(running.member)
+    return running.member.has_wrong_role and running.member.would_miss_promotion
 
 
 def kubelet_is_lost(running: RunningLeader) -> bool:

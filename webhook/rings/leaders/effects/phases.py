@@ -27,7 +27,7 @@ def lead(group: Group, state: GroupState) -> Decision:
     sent = [m for member in recipients if member.sees(leader) for m in messages.result(member, leader, kind, term)]
     sent += (message for member in group.reporting for message in messages.refresh_census(member, leader, term))
     sent += messages.hold_all(group.reporting, unless_led_by=leader)
-    may_serve = leader.is_ready or not leader.misses(leader)
+    may_serve = leader.is_ready or not leader.would_miss_promotion
     gets_label = leader.claims_to_lead and may_serve and not rivals
     if change and not change.confirmed and gets_label and _is_established(group, leader):
         state = replace(state, change=replace(change, confirmed=True))

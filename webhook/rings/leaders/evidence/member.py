@@ -96,6 +96,11 @@ class Member:
         """Return whether its service would not follow a leader, even if its Supervisor did."""
         return self.adoption is not None and self.adoption.misses(leader.member_id)
 
+    @property
+    def would_miss_promotion(self) -> bool:
+        """Whether its service would not act as the leader, because its restarted Supervisor skips the hook for that."""
+        return self.adoption is not None and self.adoption.misses(self.member_id)
+
     def follows(self, leader: Member) -> bool:
         """Return whether it reports a finished election that this member has won."""
         return self.election is not None and self.election.leader == leader.member_id
