@@ -63,7 +63,7 @@ def test_target_stays_beside_a_real_sidecar_with_the_name_of_the_service(applica
         (container("vault-agent"), container("web"), "web"),
         (container("cloud-sql-proxy"), container("app", "acme/web:1"), "app"),
         (container("envoy", f"acme/web:{RELEASE}"), container("web"), "envoy"),
-        (container("envoy"), container("other"), "envoy"),
+        (container("envoy"), container("web", "nginx:1"), "envoy"),
         (container("app"), container("web"), "app"),
     ],
 )

@@ -85,7 +85,7 @@ def find_target(
     """
     containers: list[Container] = [c if isinstance(c, dict) else {} for c in sequence(spec, "containers")]
     names = [str(container.get("name", "")) for container in containers]
-    for name in (earlier, _default_container(containers, annotations)) if requested is None else (requested,):
+    for name in (earlier, _default_container(containers, annotations, sidecars)) if requested is None else (requested,):
         if name in names:
             return _build_target(names.index(name), containers[names.index(name)])
     if requested is None:
@@ -104,16 +104,19 @@ def find_target(
     return Problem(PREFIX + "container", what, f"set it to one of: {list_names(names)}")
 
 
-def _default_container(containers: list[Container], annotations: Mapping[str, Any]) -> str | None:
+def _default_container(
+    containers: list[Container], annotations: Mapping[str, Any], sidecars: frozenset[str]
+) -> str | None:
     """Return kubectl's default container, unless it is a sidecar that only Istio seems to have named.
 
     Istio's injector names the first container (istio/istio, istio-discovery/files/injection-template.yaml).
     """
     default, service = string(annotations, DEFAULT_CONTAINER), _service_name(annotations)
     if _ISTIO_STATUS in annotations and default in SIDECARS and containers and containers[0].get("name") == default:
-        first = containers[0]
-        named = [container for container in containers if service in (container.get("name"), _image_name(container))]
-        if named and first not in named and not (shows_supervisor(first) or has_supervisor_args(first)):
+        first, other = containers[0], _choose_unnamed(containers, annotations, sidecars)
+        has_wrapper = annotations.get(PREFIX + "entrypoint") == "custom" and first.get("command")
+        may_work = has_wrapper or _image_name(first) == service or shows_supervisor(first) or has_supervisor_args(first)
+        if other is not None and _image_name(other) == service and not may_work:
             return None
     return default or None
 

@@ -229,6 +229,12 @@ def test_limit_range_decides_about_its_resources(limits, requested, new, api):
     assert list(new(*REDIS).container.get("resources", {}).get("requests", ())) == requested
 
 
+def test_line_without_a_namespace_requests_nothing_that_any_namespace_limits(new, api):
+    api["v1/limitranges"] = [{"spec": {"limits": [{"default": {"cpu": "100m"}}]}}]
+    assert "resources" not in new("core/elasticsearch", "--storage=1Gi").container
+    assert "resources" in new("core/elasticsearch", "--storage=1Gi", "-n", "shop").container
+
+
 def test_user_toml_beside_the_password_of_postgresql_is_mounted(new, api):
     new(*POSTGRESQL).apply(api)
     api["secrets/postgresql13-passwords"] = secret({"password": "a", "user.toml": "superuser.password = 'a'"})

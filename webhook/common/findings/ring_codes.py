@@ -248,7 +248,10 @@ class RingCode(FindingKind, Enum):
         "BoundServiceIdle",
         Severity.NOTE,
         "A bind names a Service whose workload an autoscaler, such as KEDA, has scaled to zero.",
-        "Connections fail until the autoscaler starts a pod. If the consumers cannot wait, raise its minimum to 1.",
+        (
+            "Connections fail until the autoscaler starts a pod. If it does not, check its triggers. If the consumers "
+            "cannot wait, raise its minimum to 1."
+        ),
     )
     BOUND_GROUP_WITHOUT_PEERS = (
         "BoundGroupWithoutPeers",

@@ -97,7 +97,7 @@ def _read(client: Client, scope: str, name: str, *, has_claims: bool, secret_nam
         if source := existing.workload.option(option):
             existing.config = _read_data(client, namespace, source_kind, source)
     if existing.is_new:
-        existing.limited_resources = _read_limited_resources(client, namespace)
+        existing.limited_resources = _read_limited_resources(client, scope)
     return existing
 
 

@@ -44,9 +44,9 @@ def _depends_on(existing: Existing, description: Description, flags: WorkloadOpt
     if flags.has_state and not existing.is_new:
         return True
     manifest = _render(description, flags, existing)
-    # A new workload and its Service were looked up in all namespaces, so the presets suit any of them.
+    # A new workload, its Service, and LimitRanges were looked up in all namespaces, so the presets suit any of them.
     elsewhere = Existing(service=existing.service)
-    if existing.is_new and manifest.workload.is_recommended and not existing.limited_resources:
+    if existing.is_new and manifest.workload.is_recommended:
         elsewhere = replace(elsewhere, doubt="", limited_resources=existing.limited_resources)
     # A generated password differs, too, and is right only where no Secret has one.
     return manifest.text != render_manifest(*complete(description, flags, elsewhere))
