@@ -22,6 +22,7 @@ FILES_WITH_LINKS = [
 SUBJECTS = {
     "README.md": "documentation",
     "clustered-services.md": "a service that clusters itself",
+    "clustered-services.md#keep-the-folder-var": "--keep-var",
     "follow-a-channel.md": "follow a Builder channel",
     "governed-clusters.md": "charts, proxies, and cluster rules",
     "migrate-from-the-operator.md": "move from the Habitat operator",

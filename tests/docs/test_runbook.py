@@ -22,7 +22,7 @@ from tools.docs.metrics_page import rules
 COMMANDS = commands("runbook.md")
 PAGES = (
     *("runbook.md", "quick-start.md", "install.md", "upgrade-uninstall.md"),
-    *("rings.md", "leaders.md", "move-from-vms-or-compose.md"),
+    *("rings.md", "ring-keys.md", "hardened-pods.md", "leaders.md", "move-from-vms-or-compose.md"),
     *("../README.md", "what-is-injected.md", "configuration.md", "security.md", "passwords.md"),
 )
 DOCUMENTED_COMMANDS = {

@@ -15,7 +15,7 @@ from testbed.services.procedures.setting import procedure, start_redis
 from testbed.services.scenario import Run
 from testbed.services.workload import Pod, Workload, until
 
-PAGE, STOP = "rings.md", "Stop all pods of a ring"
+PAGE, STOP = "ring-keys.md", "Stop all pods of a ring"
 _PROBE_SECONDS = 7
 """A Supervisor tries its peer twice in this time."""
 
@@ -80,8 +80,8 @@ def _add_key_and_move(run: Run, reader: Reader) -> None:
     reader.follow(PAGE, "Rings without a key")
     assert variable(redis.leader(), "HAB_RING_KEY"), "the ring has no key"
     for heading in ("Move a group to another ring", "Move to a fresh ring"):
-        reader.follow(PAGE, heading)
-    assert "deleted Service" in reader.follow(PAGE, "Remove an empty ring")
+        reader.follow("rings.md", heading)
+    assert "deleted Service" in reader.follow("rings.md", "Remove an empty ring")
     backups.assert_redis_has(reader, digest)
 
 
