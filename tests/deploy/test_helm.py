@@ -93,7 +93,7 @@ def test_installation_without_a_values_file_is_upgraded_as_documented(release: I
     release.wait_until_available()
     before = release.image()
     assert before.startswith("registry.example.com/")
-    run(release.cluster, "upgrade-uninstall.md", "Create the folder my-cluster")
+    run(release.cluster, "upgrade-uninstall.md", "Create the directory my-cluster")
     run(release.cluster, "upgrade-uninstall.md", "Upgrade with Helm")
     assert release.image() == before
 

@@ -8,6 +8,7 @@ from testbed.installation import permissions_page
 from testbed.installation.chart import CONTROLLER, NAMESPACE, SERVE, command_line, container, template
 from testbed.installation.manifests import DEPLOY, parse
 from testbed.installation.permissions_page import EVERYTHING, TEAM, rules
+from testbed.manual.page import passage
 from webhook.common.objects.selectors import parse_selector
 from webhook.diagnosis.explain.entries import watched_namespaces, webhook_entries
 
@@ -50,6 +51,23 @@ def test_core_reads_only_pods_and_services_of_a_team() -> None:
     for role in (SERVE, CONTROLLER):
         flags = set(command_line(container(parse(rendered), role)))
         assert flags >= {"--gossip=none", "--ignore-config-maps", f"--watch-namespaces={TEAM}"}
+
+
+def test_manual_lists_the_permissions_of_the_core() -> None:
+    rows = (line.split(" | ") for line in passage("install.md", "install-only-the-core").splitlines())
+    listed = {
+        (row[0] == "| controller", resource, verb)
+        for row in rows
+        if len(row) == 4
+        for resource in row[2].split("`")[1::2]
+        for verb in row[3].split("`")[1::2]
+    }
+    assert listed == {
+        (rule.account == "controller", resource, verb)
+        for rule in rules(template(f"--values={DEPLOY}/examples/values/core.yaml"))
+        for resource in rule.resources
+        for verb in rule.verbs
+    }
 
 
 def test_chart_renders_for_kube_system_without_a_quota() -> None:

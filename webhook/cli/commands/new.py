@@ -91,7 +91,7 @@ Exit status:
     type=click.Choice(["standalone", "leader"]),
     default="standalone",
     show_default=True,
-    help="leader: the pods elect a leader. Adds Services for the leader and the followers, and a disruption budget.",
+    help="leader: one pod is the leader. Adds Services for the leader and the followers, and a disruption budget.",
 )
 @click.option(
     "--clustered",
@@ -117,8 +117,8 @@ Exit status:
     "--keep-var/--no-keep-var",
     "var_flag",
     default=None,
-    help="Whether that volume also keeps the service's folder var.  [default: as in the running workload; for a new "
-    "one, if its package never names its data folder]",
+    help="Whether that volume also keeps the service's directory var.  [default: as in the running workload; for a new "
+    "one, if its package never names its data directory]",
 )
 @click.option(
     "--ready-command",
@@ -180,7 +180,7 @@ Exit status:
     "--offline",
     is_flag=True,
     help="Do not read the cluster, so keep nothing of a running workload. Builder is still contacted: to work without "
-    "a network, name a .hart file, or a folder with --from.",
+    "a network, name a .hart file, or a directory with --from.",
 )
 @connection_options
 def new(*, defaults: bool, force: bool, offline: bool, **values: Any) -> None:

@@ -34,7 +34,7 @@ from webhook.packages.images.habitat.unpack import SizeLimit
 DEFAULT_MAX_GIB = 50
 
 _WITHOUT_THIS_BUILDER = (
-    "To use another Builder, set HAB_BLDR_URL. To work without one, name a .hart file, or a folder of them with --from"
+    "To use another Builder, set HAB_BLDR_URL. To work without one, name a .hart file, or a directory with --from"
 )
 
 
@@ -47,7 +47,7 @@ def _parse_package(text: str) -> str | Path:
         if text and path.exists():
             return path
         raise ValueError(
-            f"{error}, and there is no such file; {IDENT.allowed}; or a .hart file, a results folder, or its "
+            f"{error}, and there is no such file; {IDENT.allowed}; or a .hart file, a results directory, or its "
             "last_build.env"
         ) from None
     except OSError as error:
@@ -70,13 +70,13 @@ package_options = combine_options(
         "folders",
         multiple=True,
         type=click.Path(exists=True, file_okay=False, path_type=Path),
-        metavar="FOLDER",
-        help="Look for .hart files and keys in this folder first. Can be repeated.",
+        metavar="DIRECTORY",
+        help="Look for .hart files and keys in this directory first. Can be repeated.",
     ),
 )
 
 PACKAGE_HELP = (
-    "PACKAGE is ORIGIN/NAME[/VERSION[/RELEASE]], a .hart file, the results folder of `hab pkg build`, or its "
+    "PACKAGE is ORIGIN/NAME[/VERSION[/RELEASE]], a .hart file, the results directory of `hab pkg build`, or its "
     "last_build.env."
 )
 

@@ -48,7 +48,7 @@ class ApplyWarning(WarningKind, Enum):
         "EditLeavesVolume",
         "{setting} changes, so new pods do not get the data on the old volume: {advice}",
         (
-            "The data folder moves to another volume, another path in it, or no persistent volume. The old volume "
+            "The data directory moves to another volume, another path in it, or no persistent volume. The old volume "
             "keeps its files. Stop the pods, and copy them."
         ),
     )
@@ -88,7 +88,7 @@ class ApplyWarning(WarningKind, Enum):
     DATA_IN_VAR = (
         "DataInVar",
         "{package} keeps its data in var, which is lost with the pod: save the data, and run new with --keep-var",
-        "The volume has only the data folder. See [Keep the folder var](clustered-services.md#keep-the-folder-var).",
+        "The volume has only `data`. See [Keep the directory var](clustered-services.md#keep-the-folder-var).",
     )
     CLUSTER_PLAN_FAILS = (
         "ClusterPlanFails",
@@ -167,8 +167,8 @@ class ApplyWarning(WarningKind, Enum):
         (
             "Kubernetes creates the second pod of a StatefulSet when the first is ready. The controller therefore "
             "appoints a single pod as the leader. It cannot do so with your own gateway token, peers, or a ring key "
-            "that it [may not read](rings.md#use-your-own-key). Change that, or follow the advice. Kubernetes does not"
-            " allow changes to `podManagementPolicy`, so delete an existing StatefulSet with `kubectl delete "
+            "that it [may not read](ring-keys.md#use-your-own-key). Change that, or follow the advice. Kubernetes does "
+            "not allow changes to `podManagementPolicy`, so delete an existing StatefulSet with `kubectl delete "
             "--cascade=orphan`, which keeps its pods, and apply it again. `Parallel` [changes rollouts, "
             "too](what-is-injected.md#leader-groups-in-a-statefulset)."
         ),
@@ -195,8 +195,8 @@ class ApplyWarning(WarningKind, Enum):
         "DataNotOnClaim",
         "no claim is mounted at {folder}, so data there is lost with the pod: set habitat.sh/data-volume",
         (
-            "The pods have a claim, but not at or above the data folder of their service. Name the volume in "
-            "`habitat.sh/data-volume`. That does no harm if you have configured the service to use another folder."
+            "The pods have a PVC, but not at or above the data directory of their service. Name the volume in "
+            "`habitat.sh/data-volume`. That does no harm if you have configured the service to use another directory."
         ),
     )
     LEADER_WITH_GATEWAY_TOKEN = (
@@ -214,8 +214,8 @@ class ApplyWarning(WarningKind, Enum):
         (
             "The controller needs the key to send messages to the Supervisors. Without it, the members elect at "
             "random, and may choose one that has no data. [Let the controller read the "
-            "Secret](rings.md#use-your-own-key): `habitat-webhook status` prints the commands. The webhook cannot see "
-            "permissions, so the warning also appears after you have done that."
+            "Secret](ring-keys.md#use-your-own-key): `habitat-webhook status` prints the commands. The webhook cannot "
+            "see permissions, so the warning also appears after you have done that."
         ),
     )
     JOB_NEVER_COMPLETES = (

@@ -157,7 +157,10 @@ class PodWarning(WarningKind, Enum):
     CANNOT_WAIT_FOR_RING = (
         "CannotWaitForRing",
         "habitat.sh/wait-for-ring has no effect: {obstacle}",
-        "See [Wait for the ring](configuration.md#wait-for-the-ring).",
+        (
+            "A pod cannot [wait for its ring](configuration.md#wait-for-the-ring) if the ring is external, the gateway "
+            "is off or needs client certificates, `/hab/sup` is persistent, or the image has no shell."
+        ),
     )
 
     # Fields of the pod

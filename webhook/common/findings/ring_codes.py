@@ -16,7 +16,7 @@ _CLOSE_GATEWAY = f"{DOCS_URL}/security.md#close-the-gateway"
 _SUPPLY_EXPORTS = f"{DOCS_URL}/binds.md#supply-exports"
 _OLD_RINGS = f"{DOCS_URL}/rings.md#old-rings"
 _KEEP_DATA = f"{DOCS_URL}/leaders.md#run-a-group-that-keeps-data"
-_LOSES_DATA = f"That loses all data that is not on claims. See {DOCS_URL}/rings.md#rings-without-a-key"
+_LOSES_DATA = f"That loses all data that is not on claims. See {DOCS_URL}/ring-keys.md#rings-without-a-key"
 _IF_STATELESS = 'If the group keeps no data, set habitat.sh/stateless: "true", which turns off the protection of data.'
 
 
@@ -363,13 +363,13 @@ class RingCode(FindingKind, Enum):
     DATA_NOT_ON_CLAIM = (
         "DataNotOnClaim",
         Severity.NOTE,
-        "The pods of a service with data have a claim, but it is not mounted at or above the service's data folder.",
-        "Name the volume in habitat.sh/data-volume. That does no harm if the service uses another folder.",
+        "The pods of a service with data have a PVC, but it is not mounted at or above the service's data directory.",
+        "Name the volume in habitat.sh/data-volume. That does no harm if the service uses another directory.",
     )
     DATA_IN_VAR = (
         "DataInVar",
         Severity.NOTE,
-        "A public plan keeps its data in the service's folder var, and the pod's volume has only the data folder.",
+        "A public plan keeps its data in the directory var, and the pod's volume has only the data directory.",
         "Save the data, because the next rollout erases it. Then run `habitat-webhook new` with --keep-var.",
     )
     CLUSTER_PLAN_FAILS = (
@@ -510,7 +510,7 @@ class RingCode(FindingKind, Enum):
         (
             f"{WITHOUT_KEY} For a managed key, add the ring's name to the Helm value rings.adoptKeys. For your own "
             "key, name its Secret in habitat.sh/ring-key, and let the controller read it. See "
-            f"{DOCS_URL}/rings.md#use-your-own-key"
+            f"{DOCS_URL}/ring-keys.md#use-your-own-key"
         ),
         Trait.STATUS_ONLY,
     )

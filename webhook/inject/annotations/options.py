@@ -98,7 +98,7 @@ class Options:
     )
     topology: str = option(
         kinds.choice("standalone", "leader"),
-        "leader: the members of the group elect a leader. Groups of one or two work, but three are recommended.",
+        "leader: one pod of the group is its leader. Groups of one or two work, but three are recommended.",
         becomes="--topology, label habitat.sh/topology",
         example="leader",
         since="0.1",

@@ -34,7 +34,7 @@ def build_scenes(send: SendReview) -> Iterator[Scene]:
     """Yield the scenes. Raises SceneError."""
     plain = _injection_scene("A plain Deployment", "standalone", send)
     yield plain
-    leader = _injection_scene("A group that elects a leader", "leader", send)
+    leader = _injection_scene("A group with a leader", "leader", send)
     differences = {
         part: [line for line in lines if line not in plain.after[part]] for part, lines in leader.after.items()
     }
