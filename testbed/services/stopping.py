@@ -149,7 +149,7 @@ def _liveness(run: Run, name: str, user: str) -> Result:
 
 def _own_hook(run: Run, name: str, user: str) -> Result:
     worker = _worker(run, user, REQUEST_SECONDS)
-    example = passage("what-is-injected.md", "stop-the-service-in-your-own-hook").split("```")[1]
+    example = passage("stopping.md", "stop-the-service-in-your-own-hook").split("```")[1]
     worker.container.update(yaml.safe_load(example.removeprefix("yaml")))
     return _finishes(name, worker, functools.partial(_delete, worker))
 

@@ -248,7 +248,7 @@ class ApplyWarning(WarningKind, Enum):
         "{package} is killed right after its signal: set habitat.sh/shutdown-timeout to the seconds that it needs",
         (
             "The `run` hook of this public plan has no `exec`, so [only the injected `preStop` "
-            "script](what-is-injected.md#stopping) waits for its service."
+            "script](stopping.md) waits for its service."
         ),
     )
     GROUP_DROPPED = (

@@ -159,7 +159,7 @@ class PodWarning(WarningKind, Enum):
         "habitat.sh/wait-for-ring has no effect: {obstacle}",
         (
             "A pod cannot [wait for its ring](configuration.md#wait-for-the-ring) if the ring is external, the gateway "
-            "is off or needs client certificates, `/hab/sup` is persistent, or the image has no shell."
+            "is off or needs client certificates, `/hab/sup` is persistent, or `explain` shows no shell."
         ),
     )
 
@@ -212,7 +212,7 @@ class PodWarning(WarningKind, Enum):
     OWN_PROBE_FAILS = (
         "OwnProbeFails",
         "the container's {probe} {failure}",
-        "Correct the probe, or remove it to get [the injected one](what-is-injected.md#probes).",
+        "Correct the probe, or remove it to get [the injected one](probes.md).",
     )
     EARLY_LIVENESS_PROBE = (
         "EarlyLivenessProbe",
@@ -235,7 +235,7 @@ class PodWarning(WarningKind, Enum):
     STOP_TIME_SHORT = (
         "StopTimeShort",
         "the service gets only {seconds} s to stop: {cure}",
-        "See [Stopping](what-is-injected.md#stopping).",
+        "See [Stopping](stopping.md).",
     )
     HANDOVER_TIME_SHORT = "HandoverTimeShort", "a leader needs {seconds} s to hand over, or it can lose writes: {cure}"
 

@@ -22,7 +22,7 @@ from webhook.packages.generator.var_folder import var_notes
 from webhook.packages.images.habitat.description import Description
 from webhook.packages.images.habitat.ports import loopback_settings
 
-_STOPPING = "what-is-injected.md#stopping"
+_STOPPING = "stopping.md"
 
 
 def remaining_steps(

@@ -122,13 +122,13 @@ _STARTUP = InjectionCause(
     "Startup probe",
     "The default. habitat.sh/ready-port changes it.",
     "The pod is not Ready before its service has started and listens on the ports that the container declares.",
-    "what-is-injected.md#probes",
+    "probes.md",
 )
 _PRE_STOP = InjectionCause(
     "Graceful shutdown",
     "The default. habitat.sh/pre-stop-sleep and a grace period above 30 seconds change it.",
     "The service keeps running for a moment after the pod is deleted, until no new request reaches it.",
-    "what-is-injected.md#stopping",
+    "stopping.md",
 )
 _DEFAULTS = {
     "startupProbe": _STARTUP,
