@@ -21,7 +21,7 @@ from webhook.packages.images.oci.image import GZIP_LAYER, Layer
 from webhook.packages.images.parallel import available_cpus
 
 _LEVEL = 3
-"""At this level, layers are about as large as those of buildah (docs/benchmarks.md#images)."""
+"""At this level, layers are about as large as those of buildah (`make bench-images`)."""
 
 _BLOCK_BYTES = 256 * 1024
 _DICTIONARY_BYTES = 32 * 1024
