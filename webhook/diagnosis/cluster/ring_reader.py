@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager, suppress
 from dataclasses import dataclass, replace
 from functools import cache, partial
@@ -237,9 +237,11 @@ class RingReader:
         if slices is None or is_ready:
             return BindTarget(found)
         selector = mapping(mapping(stored, "spec"), "selector")
-        idle = self._cached(("idle", namespace), partial(idle_pod_labels, self.client, namespace), [])
-        is_idle = bool(selector) and any(selector.items() <= labels.items() for labels in idle)
+        is_idle = bool(selector) and any(selector.items() <= labels.items() for labels in self._idle_labels(namespace))
         return BindTarget(found, is_empty=True, is_idle=is_idle)
+
+    def _idle_labels(self, namespace: str) -> list[Mapping[str, str]]:
+        return self._cached(("idle", namespace), partial(idle_pod_labels, self.client, namespace), [])
 
     def _missing_mounts(self, pods: Iterable[ObservedPod], now: float) -> dict[str, UnreadyReason]:
         """Return which Secret or ConfigMap keeps each pod from starting. Pods with the same mounts share the result."""
