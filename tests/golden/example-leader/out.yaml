@@ -1,5 +1,5 @@
-# A leader and two followers. All three pods gossip in one ring, and the group
-# elects its leader.
+# A leader and two followers. All three pods gossip in one ring, and the controller
+# replaces the leader when it fails.
 #
 # A group of three survives the loss of one member. The pods have no volumes, so
 # the data is lost if all of them stop at the same time: docs/leaders.md.

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from webhook.common.commands import command
 from webhook.common.objects.raw import annotations_of, mapping, sequence
 from webhook.packages.generator.existing import Existing
 from webhook.packages.generator.model import WorkloadOptions
@@ -34,8 +35,8 @@ def missing_port_notes(description: Description, workload: WorkloadOptions, exis
     if description.ports:
         return
     name, cause = workload.name, f"{description.package} declares no port"
-    kubectl = f"kubectl -n {workload.namespace}" if workload.namespace else "kubectl"
-    create = f"{kubectl} create service clusterip {name}"
+    kubectl = command("kubectl -n {}", workload.namespace) if workload.namespace else command("kubectl")
+    create = command("{} create service clusterip {}", kubectl, name)
     if workload.has_headless_service:
         yield (
             f"{cause}, so its Service is headless: clients connect to {name}.{workload.namespace or 'NAMESPACE'}:PORT. "
