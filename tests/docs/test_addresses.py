@@ -23,10 +23,12 @@ SUBJECTS = {
     "README.md": "documentation",
     "clustered-services.md": "a service that clusters itself",
     "clustered-services.md#keep-the-folder-var": "--keep-var",
+    "container-restarts.md": "restarts of the container",
     "follow-a-channel.md": "follow a Builder channel",
     "governed-clusters.md": "charts, proxies, and cluster rules",
     "migrate-from-the-operator.md": "move from the Habitat operator",
     "move-from-vms-or-compose.md": "move from virtual machines or Compose",
+    "pod-fields.md": "fields that behave differently",
     "rings.md#let-the-controller-reach-the-supervisors": "let the controller reach them",
     "upgrade-uninstall.md": "upgrade, roll back, or uninstall",
 }

@@ -24,6 +24,7 @@ PAGES = (
     *("runbook.md", "quick-start.md", "install.md", "upgrade-uninstall.md"),
     *("rings.md", "ring-keys.md", "hardened-pods.md", "leaders.md", "move-from-vms-or-compose.md"),
     *("../README.md", "what-is-injected.md", "configuration.md", "security.md", "passwords.md"),
+    *("handovers.md", "container-restarts.md", "existing-images.md", "data-volumes.md", "applied-configuration.md"),
 )
 DOCUMENTED_COMMANDS = {
     line: None

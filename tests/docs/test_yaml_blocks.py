@@ -16,7 +16,7 @@ from testbed.processes.command_line import run
 from tests.admission.workloads import SERVICE, with_fields, workload
 
 PAGES = (
-    *("../README.md", "what-is-injected.md", "leaders.md", "rings.md", "configuration.md", "upgrade-uninstall.md"),
+    *("../README.md", "data-volumes.md", "leaders.md", "rings.md", "configuration.md", "upgrade-uninstall.md"),
     *("binds.md", "hardened-pods.md", "stopping.md", "follow-a-channel.md", "move-from-vms-or-compose.md"),
 )
 BLOCK = re.compile(r"^ *```yaml\n(.*?)^ *```", re.MULTILINE | re.DOTALL)

@@ -45,7 +45,7 @@ def _change_redis(run: Run, reader: Reader) -> None:
     reader.follow("runbook.md", "Replace the lost volume of a follower")
     backups.assert_redis_has(reader, digest)
 
-    reader.follow("leaders.md", "Go down to one pod")
+    reader.follow("handovers.md", "Go down to one pod")
     backups.assert_redis_has(reader, digest)
     backups.fill_redis(reader, "alone")
 

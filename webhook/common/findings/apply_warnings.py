@@ -170,7 +170,7 @@ class ApplyWarning(WarningKind, Enum):
             "that it [may not read](ring-keys.md#use-your-own-key). Change that, or follow the advice. Kubernetes does "
             "not allow changes to `podManagementPolicy`, so delete an existing StatefulSet with `kubectl delete "
             "--cascade=orphan`, which keeps its pods, and apply it again. `Parallel` [changes rollouts, "
-            "too](what-is-injected.md#leader-groups-in-a-statefulset)."
+            "too](handovers.md#leader-groups-in-a-statefulset)."
         ),
     )
     LEADER_CAN_LOSE_DATA = (
@@ -255,7 +255,7 @@ class ApplyWarning(WarningKind, Enum):
         "GroupDropped",
         "the service runs as 42:42, without the group {group} of {field}: set {cure}",
         (
-            "A root Supervisor [drops the pod's groups](what-is-injected.md#fields-that-behave-differently). "
+            "A root Supervisor [drops the pod's groups](pod-fields.md). "
             "With `fsGroup`, the service then cannot read its ServiceAccount's token. If it uses neither that nor a "
             "volume of that group, set `automountServiceAccountToken: false`."
         ),
@@ -290,14 +290,14 @@ class ApplyWarning(WarningKind, Enum):
         "ProbeEndsWait",
         "{probe} can restart the container while it waits for its ring: raise failureThreshold to {threshold}",
         (
-            "Without a controller, the service [starts after 30 seconds](configuration.md#wait-for-the-ring), so the "
+            "Without a controller, the service [starts after 30 seconds](applied-configuration.md#wait-for-the-ring), so the "
             "kubelet would kill each attempt. The advised threshold adds that time to what the probe allows now."
         ),
     )
     FIELD_IGNORED = (
         "FieldIgnored",
         "{field} does not apply to the service: {advice}",
-        "The field [applies to the Supervisor](what-is-injected.md#fields-that-behave-differently). Remove it.",
+        "The field [applies to the Supervisor](pod-fields.md). Remove it.",
     )
     SUPERVISOR_BEHIND_PROXY = (
         "SupervisorBehindProxy",

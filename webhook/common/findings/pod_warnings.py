@@ -147,18 +147,18 @@ class PodWarning(WarningKind, Enum):
     LEADER_RESUMES = (
         "LeaderResumes",
         "a leader that restarts can erase newer data: {cure}",
-        "See [Restarts of the container](what-is-injected.md#restarts-of-the-container).",
+        "See [Restarts of the container](container-restarts.md).",
     )
     RESTART_UNPROTECTED = (
         "RestartUnprotected",
         "a member that restarts while no controller runs can erase the data: mount a Memory emptyDir at /dev/shm",
-        "See [Restarts of the container](what-is-injected.md#restarts-of-the-container).",
+        "See [Restarts of the container](container-restarts.md).",
     )
     CANNOT_WAIT_FOR_RING = (
         "CannotWaitForRing",
         "habitat.sh/wait-for-ring has no effect: {obstacle}",
         (
-            "A pod cannot [wait for its ring](configuration.md#wait-for-the-ring) if the ring is external, the gateway "
+            "A pod cannot [wait for its ring](applied-configuration.md#wait-for-the-ring) if the ring is external, the gateway "
             "is off or needs client certificates, `/hab/sup` is persistent, or `explain` shows no shell."
         ),
     )

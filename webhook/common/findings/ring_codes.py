@@ -446,7 +446,7 @@ class RingCode(FindingKind, Enum):
         "Applied values and uploaded files override the manifest, and end with the ring's last pod.",
         (
             "To keep them, move values to habitat.sh/config-map or habitat.sh/config-secret, and files to "
-            f"habitat.sh/files-secret: {DOCS_URL}/configuration.md#move-them-into-the-manifest"
+            f"habitat.sh/files-secret: {DOCS_URL}/applied-configuration.md#move-them-into-the-manifest"
         ),
         Trait.STATUS_ONLY,
     )

@@ -104,7 +104,7 @@ _RESTARTS = InjectionCause(
     "Restarts of the container",
     "Needed in a leader group, or with a volume at /hab/sup.",
     "A script lets a restarted container join its ring as a new member, so that it does not lead without the data.",
-    "what-is-injected.md#restarts-of-the-container",
+    "container-restarts.md",
 )
 _EVICTABLE = InjectionCause(
     "Scratch volumes",
