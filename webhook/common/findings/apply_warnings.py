@@ -290,8 +290,8 @@ class ApplyWarning(WarningKind, Enum):
         "ProbeEndsWait",
         "{probe} can restart the container while it waits for its ring: raise failureThreshold to {threshold}",
         (
-            "Without a controller, the service [starts after 30 seconds](applied-configuration.md#wait-for-the-ring), so the "
-            "kubelet would kill each attempt. The advised threshold adds that time to what the probe allows now."
+            "Without a controller, the service [starts after 30 seconds](applied-configuration.md#wait-for-the-ring), "
+            "so the kubelet would kill each attempt. The advised threshold adds that time to what the probe allows now."
         ),
     )
     FIELD_IGNORED = (

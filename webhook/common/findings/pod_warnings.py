@@ -158,8 +158,8 @@ class PodWarning(WarningKind, Enum):
         "CannotWaitForRing",
         "habitat.sh/wait-for-ring has no effect: {obstacle}",
         (
-            "A pod cannot [wait for its ring](applied-configuration.md#wait-for-the-ring) if the ring is external, the gateway "
-            "is off or needs client certificates, `/hab/sup` is persistent, or `explain` shows no shell."
+            "A pod cannot [wait for its ring](applied-configuration.md#wait-for-the-ring) if the ring is external, the "
+            "gateway is off or needs client certificates, `/hab/sup` is persistent, or `explain` shows no shell."
         ),
     )
 
