@@ -46,7 +46,7 @@ spec:
             requests: {cpu: 250m, memory: 256Mi}
             limits: {memory: 512Mi}
       # The Supervisor gives its service only 8 of these seconds to stop:
-      # docs/what-is-injected.md.
+      # docs/stopping.md.
       terminationGracePeriodSeconds: 30
   volumeClaimTemplates:
     - apiVersion: v1

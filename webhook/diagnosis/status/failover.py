@@ -57,5 +57,6 @@ def describe_failovers(status: RingStatus) -> Iterator[tuple[str, str]]:
         if time.members == _PAIR:
             text += "; a third pod shortens that"
         elif time.seconds_in_own_ring < time.seconds:
-            text += f"; {time.seconds_in_own_ring} s in a ring of its own, see {DOCS_URL}/leaders.md#failures"
+            link = f"{DOCS_URL}/leaders.md#how-long-a-failover-waits"
+            text += f"; {time.seconds_in_own_ring} s in a ring of its own, see {link}"
         yield group, text
