@@ -26,6 +26,8 @@ SUBJECTS = {
     "container-restarts.md": "restarts of the container",
     "follow-a-channel.md": "follow a Builder channel",
     "governed-clusters.md": "charts, proxies, and cluster rules",
+    "handovers.md": "rollouts and switchovers",
+    "hardened-pods.md": "run without root",
     "migrate-from-the-operator.md": "move from the Habitat operator",
     "move-from-vms-or-compose.md": "move from virtual machines or Compose",
     "pod-fields.md": "fields that behave differently",
