@@ -178,7 +178,7 @@ class ApplyWarning(WarningKind, Enum):
         "topology leader: rollouts can lose all data: add a readiness command that checks replication",
         (
             "A new pod may be Ready before it has copied the data, even if it has a volume. Add a readiness probe "
-            "whose [command checks replication](leaders.md#what-is-known-about-replication). If the package's "
+            "whose [command checks replication](replication.md#check-replication). If the package's "
             '`health-check` hook or your HTTP probe already does, set `habitat.sh/checks-replication: "true"`. If the '
             'group keeps no data, set `habitat.sh/stateless: "true"`, which also turns off the protection of data.'
         ),

@@ -15,7 +15,7 @@ _NETWORK_POLICY = f"{DOCS_URL}/rings.md#let-the-controller-reach-the-supervisors
 _CLOSE_GATEWAY = f"{DOCS_URL}/security.md#close-the-gateway"
 _SUPPLY_EXPORTS = f"{DOCS_URL}/binds.md#supply-exports"
 _OLD_RINGS = f"{DOCS_URL}/rings.md#old-rings"
-_REPLICATION = f"{DOCS_URL}/leaders.md#what-is-known-about-replication"
+_REPLICATION = f"{DOCS_URL}/replication.md#check-replication"
 _LOSES_DATA = f"That loses all data that is not on claims. See {DOCS_URL}/ring-keys.md#rings-without-a-key"
 _IF_STATELESS = 'If the group keeps no data, set habitat.sh/stateless: "true", which turns off the protection of data.'
 
