@@ -146,7 +146,7 @@ spec:
               mountPath: /habitat
               readOnly: true
       # The Supervisor gives its service only 8 of these seconds to stop:
-      # docs/what-is-injected.md.
+      # docs/stopping.md.
       terminationGracePeriodSeconds: 30
       volumes:
         - name: habitat-peers

@@ -3,7 +3,7 @@
 #
 # With a read-only root file system, the webhook adds emptyDirs on the five
 # folders that the Supervisor writes to. The group is 0, because in Habitat's
-# images only group 0 can write below /hab: docs/what-is-injected.md.
+# images only group 0 can write below /hab: docs/hardened-pods.md.
 apiVersion: v1
 kind: Namespace
 metadata:
