@@ -91,6 +91,7 @@ def peak(call: Callable[[], Any]) -> int:
 
 def peak_of_one_run(call: Callable[[], Any]) -> int:
     gc.collect()  # This empties the free lists. Objects that earlier tests have left there would not be counted.
+    gc.freeze()  # Otherwise, each of hundreds of collections would search everything that earlier tests have kept.
     gc.disable()
     try:
         return allocated(call)[2]

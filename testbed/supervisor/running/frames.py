@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import tomllib
 from dataclasses import dataclass
 from ipaddress import IPv4Address
@@ -16,6 +17,8 @@ from testbed.supervisor.running.peersfile import with_port
 MEMBER, SERVICE, ELECTION, CONFIG, FILE, DEPARTURE = 1, 2, 3, 4, 5, 9
 SYS_FIELDS = ("ip", "hostname", "gossip_ip", "gossip_port", "http_gateway_ip", "http_gateway_port")
 Fields = dict[int, list["int | bytes"]]
+_CACHED_RUMORS = 4096
+"""All Supervisors of an old ring receive the same rumors, and they run in one process."""
 
 
 class NoIPv4AddressError(Exception):
@@ -41,9 +44,9 @@ def read(
         rumor = _fields(payload)
         kind = _number(rumor, 1)
         if kind == MEMBER:
-            return _member(_fields(_bytes(rumor, 4)))
+            return _member(_bytes(rumor, 4))
         if kind == SERVICE:
-            return _service(_fields(_bytes(rumor, 5)))
+            return _service(_bytes(rumor, 5))
         if kind in (CONFIG, FILE):
             fields = _fields(_bytes(rumor, 6 if kind == CONFIG else 7))
             content, file = (_bytes(fields, 4), None) if kind == CONFIG else (_bytes(fields, 5), _text(fields, 4))
@@ -56,7 +59,9 @@ def read(
         return None
 
 
-def _member(membership: Fields) -> tuple[str, Known]:
+@functools.lru_cache(_CACHED_RUMORS)
+def _member(message: bytes) -> tuple[str, Known]:
+    membership = _fields(message)
     member = _fields(_bytes(membership, 1))
     identity, address = _text(member, 1), _text(member, 3)
     if not {4, 5} <= member.keys():
@@ -69,8 +74,10 @@ def _member(membership: Fields) -> tuple[str, Known]:
     return identity, Known(endpoint, _number(membership, 2, 1) - 1, _number(member, 2))
 
 
-def _service(service: Fields) -> ServiceEntry:
+@functools.lru_cache(_CACHED_RUMORS)
+def _service(message: bytes) -> ServiceEntry:
     """Parse a Service rumor. It needs an address and a host name."""
+    service = _fields(message)
     fields = _fields(_bytes(service, 12))
     present = ((number, name) for number, name in enumerate(SYS_FIELDS, 1) if number in fields or number <= 2)
     sys = {name: (_number if name.endswith("port") else _text)(fields, number) for number, name in present}
