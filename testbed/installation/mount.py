@@ -8,33 +8,28 @@ from __future__ import annotations
 
 import base64
 import contextlib
-import threading
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 
 from testbed.controlplane.client import Cluster
+from testbed.controlplane.documents import Document
+from testbed.kubelet.api import KubeletClient
+from webhook.common.kube.informer import Informer
+from webhook.common.runtime.log import Log
 
-_POLL_SECONDS = 0.1
+Files = dict[str, bytes]
 
 
 class Mount:
-    """A directory that follows a Secret until `stop`. `versions` lists the contents that it has had, oldest first."""
+    """A directory with the files of a Secret. `versions` lists the contents that it has had, oldest first."""
 
-    def __init__(self, cluster: Cluster, namespace: str, name: str, directory: Path) -> None:
+    def __init__(self, directory: Path) -> None:
         self.directory = directory
-        self.versions: list[dict[str, bytes]] = []
-        self._cluster = cluster
-        self._path = f"/api/v1/namespaces/{namespace}/secrets/{name}"
-        self._stopped = threading.Event()
+        self.versions: list[Files] = []
         directory.mkdir()
-        self._thread = threading.Thread(target=self._run, name="mount", daemon=True)
-        self._thread.start()
 
-    def stop(self) -> None:
-        self._stopped.set()
-        self._thread.join()
-
-    def show(self, data: dict[str, bytes]) -> None:
+    def show(self, data: Files) -> None:
         """Switch the directory to this content."""
         self.versions.append(data)
         version = self.directory / f"..{len(self.versions)}"
@@ -48,21 +43,25 @@ class Mount:
         next_link.symlink_to(version.name)
         next_link.replace(self.directory / "..data")
 
-    def _run(self) -> None:
-        while not self._stopped.wait(_POLL_SECONDS):
-            # The API server may be gone for a moment; a kubelet tries again, too.
-            with contextlib.suppress(OSError):
-                status, secret = self._cluster.request("GET", self._path)
-                if status == 200:
-                    data = {key: base64.b64decode(value) for key, value in (secret.get("data") or {}).items()}
-                    if not self.versions or data != self.versions[-1]:
-                        self.show(data)
+
+def _files(secret: Document) -> Files:
+    return {key: base64.b64decode(value) for key, value in (secret.get("data") or {}).items()}
 
 
 @contextlib.contextmanager
 def mounted(cluster: Cluster, namespace: str, name: str, directory: Path) -> Iterator[Mount]:
-    mount = Mount(cluster, namespace, name, directory)
-    try:
-        yield mount
-    finally:
-        mount.stop()
+    """Let a new directory follow a Secret. It keeps its files while the Secret does not exist."""
+    mount = Mount(directory)
+
+    def update(_old: Files | None, files: Files | None) -> None:
+        if files is not None:
+            mount.show(files)
+
+    path, log = f"/api/v1/namespaces/{namespace}/secrets", Log("error", sys.stderr.buffer)
+    with contextlib.closing(KubeletClient.of(cluster.access)) as client:
+        informer = Informer(client, path, _files, update, name="mount", fields=f"metadata.name={name}", log=log)
+        informer.start()
+        try:
+            yield mount
+        finally:
+            informer.stop()
