@@ -249,11 +249,15 @@ def roles() -> list[dict[str, Any]]:
 
 
 @contextlib.contextmanager
-def installed(directory: Path, *, nodes: int = 3, apiserver_flags: Sequence[str] = ()) -> Iterator[Installation]:
+def installed(
+    directory: Path, *, nodes: int = 3, apiserver_flags: Sequence[str] = (), controllers_flags: Sequence[str] = ()
+) -> Iterator[Installation]:
     """Start a control plane with an audit log and `nodes` simulated nodes, and install the webhook on it."""
     flags = (*audit.flags(directory, USER), *apiserver_flags)
     with contextlib.ExitStack() as stack:
-        cluster = stack.enter_context(ControlPlane(nodes=nodes, apiserver_flags=flags))
+        cluster = stack.enter_context(
+            ControlPlane(nodes=nodes, apiserver_flags=flags, controllers_flags=controllers_flags)
+        )
         (directory / "webhook").mkdir()
         cluster.apply(as_text(shipped(SERVE)))
         flags = ("--namespaces=watch", f"--own-namespace={NAMESPACE}", "--keyless-rings=habitat-webhook-keyless-rings")

@@ -27,6 +27,9 @@ from testbed.supervisor.startup import Exit, Foreign, Image, World, probe_passes
 BLOCKED = "simulated.network/blocked"
 """Connections to the gateway of a pod with this annotation time out, as behind a NetworkPolicy."""
 
+CONTROLLERS_FLAGS = ("--controllers=*,-endpoints-controller,-endpointslice-controller",)
+"""The API server refuses loopback addresses as endpoints, so these two would only retry, and fill the Events."""
+
 Data = dict[str, str]
 
 

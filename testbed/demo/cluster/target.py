@@ -19,7 +19,7 @@ from testbed.controlplane.ports import LOOPBACK
 from testbed.controlplane.programs import ensure_program
 from testbed.demo.terminal import print_line
 from testbed.kubelet.api import KubeletClient
-from testbed.simulation.nodes import SupervisorNodes
+from testbed.simulation.nodes import CONTROLLERS_FLAGS, SupervisorNodes
 from webhook.rings.core.pods import SELECTOR
 
 CAN_SIMULATE_SUPERVISORS = sys.platform == "linux"
@@ -71,7 +71,7 @@ def own_control_plane(*, stream: TextIO | None = None) -> Iterator[Target]:
             yield Target(cluster, LOOPBACK, own=True)
         return
     with (
-        ControlPlane(nodes=0, stream=stream) as cluster,
+        ControlPlane(nodes=0, controllers_flags=CONTROLLERS_FLAGS, stream=stream) as cluster,
         SupervisorNodes(KubeletClient.of(cluster.access), _NODES) as nodes,
     ):
         yield Target(cluster, LOOPBACK, own=True, nodes=nodes)
