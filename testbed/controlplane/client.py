@@ -164,6 +164,23 @@ class Cluster:
         self.administer("POST", f"{path}?fieldManager=kubectl-client-side-apply&fieldValidation=Strict", body)
         return True
 
+    def patch(self, path: str, changes: Mapping[str, Any]) -> None:
+        """Send a merge patch with the administrator's certificate. Raises KubectlError."""
+        headers = {"Content-Type": "application/merge-patch+json"}
+        status, response = self.request("PATCH", path, changes, headers=headers)
+        if status != 200:
+            raise KubectlError(f"PATCH {path} returned {status}: {response}")
+
+    def objections(self, *documents: Document) -> list[str]:
+        """Return the errors and warnings that `kubectl create --dry-run=server --validate=strict` would print."""
+        found = []
+        for document in documents:
+            response = self._send("POST", f"{self.collection(document)}?dryRun=All&fieldValidation=Strict", document)
+            found += response.headers.getlist("Warning")
+            if response.status != 201:
+                found.append(response.json()["message"])
+        return found
+
     def collection(self, document: Document) -> str:
         """Return the API path at which an object is created."""
         return paths.collection_path(
@@ -213,17 +230,22 @@ class Cluster:
         The request uses the token if there is one, and otherwise the administrator's certificate. Without either, it is
         anonymous. An example of a path is `/api/v1/namespaces/default/pods?dryRun=All`.
         """
+        response = self._send(method, path, body, token, headers)
+        if response.headers.get("Content-Type", "").startswith("application/json"):
+            return response.status, orjson.loads(response.data)
+        return response.status, response.data.decode(errors="replace")
+
+    def _send(
+        self, method: str, path: str, body: Any, token: str | None = None, headers: Mapping[str, str] | None = None
+    ) -> urllib3.BaseHTTPResponse:
         headers = {"Accept": "application/json", "Content-Type": "application/json", **(headers or {})}
         if token is not None:
             headers["Authorization"] = f"Bearer {token}"
         pool = _connection_pool(self.url, _tls_context(self.ca, self.access.client if token is None else None))
         try:
-            response = pool.urlopen(method, path, None if body is None else json.dumps(body), headers, retries=False)
+            return pool.urlopen(method, path, None if body is None else json.dumps(body), headers, retries=False)
         except urllib3.exceptions.HTTPError as error:
             raise ConnectionError(f"{method} {path}: {error}") from error
-        if response.headers.get("Content-Type", "").startswith("application/json"):
-            return response.status, orjson.loads(response.data)
-        return response.status, response.data.decode(errors="replace")
 
     def connect(self) -> http.client.HTTPSConnection:
         """Return a connection to the API server, for requests that must share one. The first request opens it."""

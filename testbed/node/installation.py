@@ -13,7 +13,6 @@ from pathlib import Path
 from typing import Any
 
 import yaml
-from cryptography import x509
 
 from testbed import ROOT
 from testbed.controlplane.client import Cluster, KubectlError
@@ -37,6 +36,15 @@ for file in /proc/[0-9]*/cgroup; do
 done
 for pid in $pids; do kill -9 "$pid" && killed=yes; done  # the others end with the first one
 [ "$killed" ]
+"""
+
+# This script polls inside the pod, because each `kubectl exec` starts several processes.
+_CERTIFICATE_SCRIPT = """\
+import ssl, sys, time
+old, deadline = sys.argv[1], time.monotonic() + int(sys.argv[2])
+while (served := ssl.get_server_certificate(("127.0.0.1", 10250))) == old and time.monotonic() < deadline:
+    time.sleep(1)
+print(served, end="")
 """
 
 
@@ -67,11 +75,10 @@ class Installation:
         except KubectlError as error:
             raise AssertionError(f"{error}\n{self.kubectl('describe', 'pods')}") from None
 
-    def served_serial(self, pod: str) -> int:
-        """Return the serial number of the certificate that a webhook pod serves."""
-        script = "import ssl; print(ssl.get_server_certificate(('127.0.0.1', 10250)))"
-        pem = self.kubectl("exec", pod, "--container=serve", "--", "python3", "-c", script)
-        return x509.load_pem_x509_certificate(pem.encode()).serial_number
+    def served_certificate(self, pod: str, *, other_than: str = "", seconds: int = 0) -> str:
+        """Return the PEM certificate that a webhook pod serves. Wait up to `seconds` for it to replace `other_than`."""
+        command = ("python3", "-c", _CERTIFICATE_SCRIPT, other_than, str(seconds))
+        return self.kubectl("exec", pod, "--container=serve", "--", *command)
 
     def secret(self, name: str) -> dict[str, str]:
         """Return the base64-encoded data of a Secret."""

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import tomllib
 from base64 import b64decode
@@ -14,6 +13,7 @@ import rtoml
 from testbed.compatibility.facts import RELEASES
 from testbed.compatibility.workloads import LINES, builder_for_lines, read_workloads
 from testbed.controlplane.client import Cluster
+from testbed.controlplane.documents import as_text, parse
 from testbed.processes.command_line import run
 
 PRINTED = {
@@ -34,6 +34,12 @@ class Owner:
 
     def kubectl(self, *arguments, **options):
         return self.cluster.kubectl("-n", self.namespace, *arguments, **options)
+
+    def create(self, *documents):
+        placed = [
+            document | {"metadata": document["metadata"] | {"namespace": self.namespace}} for document in documents
+        ]
+        self.cluster.apply(as_text(placed))
 
     def apply(self, manifest):
         self.kubectl("apply", *self.apply_flags, "--validate=false", "-f", "-", input=manifest)
@@ -60,7 +66,7 @@ class Owner:
     def annotate(self, options):
         annotations = {f"habitat.sh/{name}": value for name, value in options.items()}
         patch = {"spec": {"template": {"metadata": {"annotations": annotations}}}}
-        self.kubectl("patch", self.kind, self.name, "-p", json.dumps(patch))
+        self.cluster.patch(f"/apis/apps/v1/namespaces/{self.namespace}/{self.kind}s/{self.name}", patch)
 
     def secrets(self):
         return {
@@ -85,12 +91,14 @@ def nothing(owner):
 
 
 def own_secret(owner):
-    owner.kubectl("create", "secret", "generic", "own", f"--from-literal=user.toml={rtoml.dumps(OWN)}")
+    secret = {"metadata": {"name": "own"}, "stringData": {"user.toml": rtoml.dumps(OWN)}}
+    owner.cluster.administer("POST", f"/api/v1/namespaces/{owner.namespace}/secrets", secret)
     owner.annotate({"config-secret": "own"})
 
 
 def own_config_map(owner):
-    owner.kubectl("create", "configmap", "own", f"--from-literal=user.toml={rtoml.dumps(OWN)}")
+    config_map = {"metadata": {"name": "own"}, "data": {"user.toml": rtoml.dumps(OWN)}}
+    owner.cluster.administer("POST", f"/api/v1/namespaces/{owner.namespace}/configmaps", config_map)
     owner.annotate({"config-map": "own", "config-secret": None})
 
 
@@ -105,7 +113,8 @@ def replaced_settings(owner):
 def edited_secret(owner):
     [(name, values)] = owner.secrets().items()
     edited = {"password": "own", "user.toml": f"# Ours.\n{rtoml.dumps(OWN)}"}
-    owner.kubectl("patch", "secret", name, "-p", json.dumps({"stringData": {key: edited[key] for key in values}}))
+    patch = {"stringData": {key: edited[key] for key in values}}
+    owner.cluster.patch(f"/api/v1/namespaces/{owner.namespace}/secrets/{name}", patch)
 
 
 CASES = [
@@ -128,7 +137,7 @@ def test_same_line_keeps_what_is_in_force(owner, release, name, change):
     if release == "today":
         owner.new()
     else:
-        owner.apply(PRINTED[release, name])
+        owner.create(*parse(PRINTED[release, name]))
     change(owner)
     before = owner.in_force()
     # Neither an earlier release's output nor a default of the API server is taken for the user's edit.

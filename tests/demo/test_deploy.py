@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from testbed.controlplane.client import Cluster
-from testbed.installation.manifests import DEPLOY, as_text, parse
+from testbed.installation.manifests import DEPLOY, parse
 
 EXAMPLES = sorted((DEPLOY / "examples").glob("*.yaml"))
 WORKLOADS = ("Deployment", "StatefulSet")
@@ -28,8 +28,8 @@ def test_examples_are_accepted_without_a_warning(cluster: Cluster, namespace: st
     for document in documents:
         if document["kind"] != "Namespace":
             document["metadata"]["namespace"] = namespace
-    done = cluster.run_kubectl("create", "--dry-run=server", "--validate=strict", "-f", "-", input=as_text(documents))
-    assert (done.returncode, done.stderr, len(done.stdout.splitlines())) == (0, "", len(documents))
+    assert documents
+    assert cluster.objections(*documents) == []
 
 
 @pytest.mark.parametrize(("path", "template"), pod_templates())

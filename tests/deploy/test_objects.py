@@ -8,7 +8,7 @@ import pytest
 
 from testbed.controlplane.client import Cluster
 from testbed.installation.chart import NAMESPACE, RENDERED, documents
-from testbed.installation.manifests import Document, as_text, install, named, rendered
+from testbed.installation.manifests import Document, install, named, rendered
 from tests.deploy.installed import DEPLOYMENTS
 
 # No API server takes these without the definitions of cert-manager or of the Prometheus operator: they are compared
@@ -28,10 +28,7 @@ def test_api_server_takes_every_object_without_a_warning(cluster: Cluster, names
     for document in tried:
         if "namespace" in document["metadata"]:
             document["metadata"]["namespace"] = namespace
-    command = ["create", "--dry-run=server", "--validate=strict", "-f", "-"]
-    result = cluster.run_kubectl(*command, input=as_text(tried))
-    assert (result.returncode, result.stderr) == (0, "")
-    assert len(result.stdout.splitlines()) == len(tried)
+    assert cluster.objections(*tried) == []
 
 
 @pytest.fixture(scope="module")

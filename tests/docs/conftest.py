@@ -37,5 +37,4 @@ def webhook_down(cluster: Cluster) -> Iterator[Cluster]:
         "an empty namespace", lambda: not any(cluster.administer("DELETE", path)["items"] for path in SHOP_COLLECTIONS)
     )
     label = {"metadata": {"labels": {"habitat.sh/injection": "enabled"}}}
-    merge = {"Content-Type": "application/merge-patch+json"}
-    assert cluster.request("PATCH", "/api/v1/namespaces/shop", label, headers=merge)[0] == 200
+    cluster.patch("/api/v1/namespaces/shop", label)

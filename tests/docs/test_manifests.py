@@ -175,9 +175,9 @@ def test_risks_of_an_unprotected_leader_group_are_found(api: FakeApiServer) -> N
 @pytest.mark.parametrize("name", [name for name in SOURCES if not (EXAMPLES / name).exists()])
 def test_manifest_of_a_page_is_accepted_by_an_api_server(name: str, cluster: Cluster) -> None:
     """tests/demo/test_deploy.py does the same for the files directly in deploy/examples."""
-    arguments = ("create", "--dry-run=server", "--validate=strict", "-f", "-")
-    result = cluster.run_kubectl(*arguments, input=as_text(in_shop(name)))
-    assert (result.returncode, result.stderr) == (0, "")
+    documents = in_shop(name)
+    assert documents
+    assert cluster.objections(*documents) == []
 
 
 @pytest.mark.parametrize(

@@ -10,7 +10,7 @@ import pytest
 
 from testbed.controlplane.client import Cluster
 from testbed.installation.chart import CHART, template
-from testbed.installation.manifests import as_text, parse
+from testbed.installation.manifests import parse
 from testbed.manual.page import DOCS
 from testbed.processes.command_line import run
 from tests.admission.workloads import SERVICE, with_fields, workload
@@ -58,6 +58,5 @@ def test_block_is_accepted(name: str, cluster: Cluster, tmp_path: Path) -> None:
         assert template(f"--values={file}") != template()
     else:
         objects = [as_object(document) for document in documents]
-        text = as_text(json.loads(json.dumps(objects).replace('"namespace": "shop"', '"namespace": "default"')))
-        result = cluster.run_kubectl("create", "--dry-run=server", "--validate=strict", "-f", "-", input=text)
-        assert (result.returncode, result.stderr) == (0, "")
+        text = json.dumps(objects).replace('"namespace": "shop"', '"namespace": "default"')
+        assert cluster.objections(*json.loads(text)) == []

@@ -129,32 +129,24 @@ def test_renewed_certificate_reaches_every_pod_by_itself(
     installation: Installation, shop: Pods, report: Report
 ) -> None:
     pods = list(installation.pods("admission"))
-    [before] = {installation.served_serial(name) for name in pods}
+    [before] = {installation.served_certificate(name) for name in pods}
     with running_load(installation.cluster, shop.namespace, pod("probe", SECURITY), per_second=20) as running:
         installation.cli("certs", "renew", "--wait=60")
         started = time.monotonic()
-        took: dict[str, float] = {}
-
-        def served() -> bool:
-            for name in pods:
-                if name not in took and installation.served_serial(name) != before:
-                    took[name] = time.monotonic() - started
-            time.sleep(3)  # leaves CPU time for the kubelet
-            return len(took) == len(pods)
-
-        installation.cluster.wait("both pods to serve the new certificate", served, seconds=MOUNT_SECONDS)
+        for name in pods:
+            remaining = int(started + MOUNT_SECONDS - time.monotonic())
+            assert installation.served_certificate(name, other_than=before, seconds=remaining) != before
+        seconds = time.monotonic() - started
         running.wait_for_admissions(ADMISSIONS)
     result = running.result
-    [after] = {installation.served_serial(name) for name in pods}
+    [after] = {installation.served_certificate(name) for name in pods}
     assert after != before
     assert result.failed == []
     assert "nothing is wrong" in installation.cli("certs", "status")
     for name in pods:
         installation.ready(name)
-    seconds = " and ".join(f"{s:.0f}" for s in sorted(took.values()))
     report(
-        f"certs renew: serial number {before:x} became {after:x} in the pods after {seconds} s; "
-        f"{_describe_load(result)}, 0 failed"
+        f"certs renew: both pods serve the new certificate after {seconds:.0f} s; {_describe_load(result)}, 0 failed"
     )
 
 

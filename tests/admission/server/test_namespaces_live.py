@@ -60,8 +60,7 @@ class Environment:
         return name
 
     def change(self, namespace: str, **metadata: Any) -> None:
-        path, merge = f"/api/v1/namespaces/{namespace}", {"Content-Type": "application/merge-patch+json"}
-        assert self.cluster.request("PATCH", path, {"metadata": metadata}, headers=merge)[0] == 200
+        self.cluster.patch(f"/api/v1/namespaces/{namespace}", {"metadata": metadata})
 
 
 @contextlib.contextmanager

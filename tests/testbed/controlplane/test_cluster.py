@@ -35,6 +35,19 @@ def test_api_server_reports_the_selected_version(cluster: Cluster) -> None:
     assert version["gitVersion"] == expected_version()
 
 
+@pytest.mark.parametrize(
+    ("spec", "objection"),
+    [
+        ({"gremlins": 1}, "unknown field"),
+        ({"restartPolicy": "Sometimes"}, "Unsupported value"),
+        ({"nodeSelector": {"beta.kubernetes.io/os": "linux"}}, "deprecated"),
+    ],
+)
+def test_objections_include_errors_and_warnings(cluster: Cluster, spec: dict[str, Any], objection: str) -> None:
+    [found] = cluster.objections(pod("fine"), pod("odd", **spec))
+    assert objection in found
+
+
 def expected_version() -> str:
     given = Path(os.environ.get(ASSETS_VARIABLE, ""), "kube-apiserver")
     if ASSETS_VARIABLE not in os.environ or not given.exists():

@@ -29,8 +29,8 @@ def address(app: flask.Flask) -> Iterator[str]:
         yield f"http://127.0.0.1:{port}"
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def driver() -> Iterator[Chrome]:
-    """Return one browser for all modules. A test that uses it needs the mark `needs_browser`."""
+    """Return a browser, which costs CPU time even while idle. A test that uses it needs the mark `needs_browser`."""
     with browser.start_browser() as running:
         yield running

@@ -44,6 +44,7 @@ def populate(members: list[Member]) -> None:
     for member in members:
         member.tell(members[0], members)
         member.start()
+    elect(*members)
     _create_table(members)
 
 
@@ -59,11 +60,13 @@ def populate_leader_first(members: list[Member]) -> None:
             member.process.send_signal(signal.SIGSTOP)
             paused.callback(member.process.send_signal, signal.SIGCONT)
         leader.wait_for_result("SELECT pg_is_in_recovery()", "f")
+    # A new follower is not healthy until the leader has sent something, which takes an idle one seconds.
+    leader.wait_for_result(STREAMING, str(len(followers)))
     _create_table(members)
+    elect(*members)
 
 
 def _create_table(members: list[Member]) -> None:
-    elect(*members)
     insert(members[0], "first", "CREATE TABLE rows (name text); ")
     assert_rows(members, "first")
 
