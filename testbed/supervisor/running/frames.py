@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import functools
 import tomllib
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from ipaddress import IPv4Address
 
 from nacl.exceptions import CryptoError
@@ -17,7 +17,7 @@ from testbed.supervisor.running.peersfile import with_port
 MEMBER, SERVICE, ELECTION, CONFIG, FILE, DEPARTURE = 1, 2, 3, 4, 5, 9
 SYS_FIELDS = ("ip", "hostname", "gossip_ip", "gossip_port", "http_gateway_ip", "http_gateway_port")
 Fields = dict[int, list["int | bytes"]]
-_CACHED_RUMORS = 4096
+_CACHED_RUMORS = 8192
 """All Supervisors of an old ring receive the same rumors, and they run in one process."""
 
 
@@ -32,34 +32,40 @@ class Departure:
     member: str
 
 
-def read(
-    frame: bytes, key: bytes | None
-) -> tuple[str, Known] | ServiceEntry | Election | AppliedEntry | Departure | None:
+ParsedRumor = tuple[str, Known] | ServiceEntry | Election | AppliedEntry | Departure
+
+
+def read(frame: bytes, key: bytes | None) -> ParsedRumor | None:
     """Return the rumor in a frame, or None if a Supervisor with this key ignores the frame."""
     try:
         wire = _fields(frame)
         payload = _bytes(wire, 3)
         if key is not None:
             payload = SecretBox(key).decrypt(payload, _bytes(wire, 2))
-        rumor = _fields(payload)
-        kind = _number(rumor, 1)
-        if kind == MEMBER:
-            return _member(_bytes(rumor, 4))
-        if kind == SERVICE:
-            return _service(_bytes(rumor, 5))
-        if kind in (CONFIG, FILE):
-            fields = _fields(_bytes(rumor, 6 if kind == CONFIG else 7))
-            content, file = (_bytes(fields, 4), None) if kind == CONFIG else (_bytes(fields, 5), _text(fields, 4))
-            encrypted = bool(_number(fields, 3))
-            return AppliedEntry(_text(fields, 1), _number(fields, 2), content, file, encrypted, _text(rumor, 3))
-        if kind == DEPARTURE:
-            return Departure(_text(_fields(_bytes(rumor, 9)), 1))
-        return _election(_text(rumor, 3), _fields(_bytes(rumor, 8))) if kind == ELECTION else None
+        rumor = _rumor(payload)
     except (CryptoError, IndexError, KeyError, TypeError, ValueError):
         return None
+    return replace(rumor) if isinstance(rumor, AppliedEntry) else rumor  # AppliedCensus compares entries by identity.
 
 
 @functools.lru_cache(_CACHED_RUMORS)
+def _rumor(payload: bytes) -> ParsedRumor | None:
+    rumor = _fields(payload)
+    kind = _number(rumor, 1)
+    if kind == MEMBER:
+        return _member(_bytes(rumor, 4))
+    if kind == SERVICE:
+        return _service(_bytes(rumor, 5))
+    if kind in (CONFIG, FILE):
+        fields = _fields(_bytes(rumor, 6 if kind == CONFIG else 7))
+        content, file = (_bytes(fields, 4), None) if kind == CONFIG else (_bytes(fields, 5), _text(fields, 4))
+        encrypted = bool(_number(fields, 3))
+        return AppliedEntry(_text(fields, 1), _number(fields, 2), content, file, encrypted, _text(rumor, 3))
+    if kind == DEPARTURE:
+        return Departure(_text(_fields(_bytes(rumor, 9)), 1))
+    return _election(_text(rumor, 3), _fields(_bytes(rumor, 8))) if kind == ELECTION else None
+
+
 def _member(message: bytes) -> tuple[str, Known]:
     membership = _fields(message)
     member = _fields(_bytes(membership, 1))
@@ -74,7 +80,6 @@ def _member(message: bytes) -> tuple[str, Known]:
     return identity, Known(endpoint, _number(membership, 2, 1) - 1, _number(member, 2))
 
 
-@functools.lru_cache(_CACHED_RUMORS)
 def _service(message: bytes) -> ServiceEntry:
     """Parse a Service rumor. It needs an address and a host name."""
     service = _fields(message)

@@ -145,6 +145,7 @@ class Gossip:
         self.restarts = 0
         """How often the process has ended, while its container has kept running."""
         self.members: dict[str, Known] = {}
+        self._ever_confirmed: set[str] = set()  # This avoids a search of all members for each new Service rumor.
         self.rumors: dict[str, Mapping[str, ServiceEntry]] = {}  # The Service rumors, by member and by group.
         self.elections: dict[str, Election] = {}
         self.applied: Mapping[str, AppliedEntry] = {}
@@ -350,6 +351,8 @@ class Gossip:
 
     def _store_member(self, identity: str, member: Known) -> None:
         self.members[identity] = member
+        if member.health == CONFIRMED:
+            self._ever_confirmed.add(identity)
         if member.health == DEPARTED:
             self.heat.forget(identity)
         self.heat.start((MEMBER, identity))
@@ -373,7 +376,7 @@ class Gossip:
         known = rumors.get(entry.group)
         if known and known.incarnation >= entry.incarnation:
             return
-        confirmed = [] if known else [i for i, member in self.members.items() if member.health == CONFIRMED]
+        confirmed = [] if known else [i for i in self._ever_confirmed if self.members[i].health == CONFIRMED]
         dead = [i for i in confirmed if entry.group in self.rumors.get(i, ())]
         self.rumors[entry.member] = {**rumors, entry.group: entry}
         if dead and not self.electorate(entry.group).has_quorum:

@@ -204,6 +204,7 @@ class Supervisor(Gossip):
         """Load the rumors as `read_into` in butterfly's rumor/dat_file.rs does. It does not refute its own entry."""
         saved = self.saved
         self.members, self.rumors, self.elections = {}, dict(saved.rumors), dict(saved.elections)
+        self._ever_confirmed.clear()
         self._departures, self.applied = set(saved.departures), {}
         for entry in saved.applied.values():
             self.receive_applied(entry)

@@ -22,6 +22,7 @@ from hypothesis import strategies as st
 
 from certs import authorities as cas
 from certs import bundle, leaf
+from certs.authority import Authority
 from certs.rotation import CaState, RotationPolicy, state
 from certs.stores import ConflictError
 from tests.certs.factories import DAY, NAMES
@@ -52,9 +53,10 @@ EXAMPLES = tries(quick=4, ci=15, thorough=400)
 
 @pytest.fixture(autouse=True)
 def _cache_parsing(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Parse each bundle and check each signature only once, because the simulation repeats them often."""
+    """Parse each bundle and CA, and check each signature, only once. The simulation repeats them often."""
     for pure in ("parse", "_is_signed_by"):
         monkeypatch.setattr(bundle, pure, functools.cache(getattr(bundle, pure)))
+    monkeypatch.setattr(Authority, "load", functools.cache(Authority.load))
 
 
 class KilledError(BaseException):
@@ -72,6 +74,7 @@ class Simulation:
         self.served: list[ServedLeaf | None] = [None, None, None]
         self.visible: list[dict[str, int]] = [dict.fromkeys(self.cluster.history, 0) for _ in range(2)]
         self._depth = 0
+        self._last_checked: object = None
         self.cluster.api.on_call = self._interfere
 
     def _new_reconciler(self) -> ReconcilerHarness:
@@ -155,12 +158,16 @@ class Simulation:
             self.served[number] = self.rng.choice(self.cluster.served[first:])
 
     def assert_trusted(self) -> None:
+        inputs = self.cluster.now, self.cluster.elapsed, list(self.served), [dict(each) for each in self.visible]
+        if inputs == self._last_checked:
+            return  # Stored versions never change, so the result would be the same.
         for number, visible in enumerate(self.visible):
             for name, index in visible.items():
                 version = self.cluster.history[name][index]
                 if version.ours:
                     for entry in version.configuration.entries:
                         self._assert_entry_trusts(number, version, entry)
+        self._last_checked = inputs
 
     def _assert_entry_trusts(self, server: int, version: ConfigurationVersion, entry: WebhookEntry) -> None:
         text, where = entry.bundle, f"{version.configuration.name}/{entry.name}"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import cache
 from unittest.mock import Mock
 
 from testbed.rings.model.client import ModelClient
@@ -16,6 +17,7 @@ from webhook.inject.ring_wait import WAIT_SECONDS
 from webhook.rings.binds.bound_services import bound_service
 from webhook.rings.core.awaited import awaited_hosts
 from webhook.rings.core.selectable import selectable
+from webhook.rings.gossip.rumors import frame
 from webhook.rings.observation.client import Disconnect, ProbeError
 from webhook.rings.rounds.result import RoundResult
 from webhook.rings.rounds.runner import RoundRunner
@@ -31,6 +33,11 @@ def _first(bind):
 
 def _members(bind):
     return {member.sys["ip"]: member.exports for member in bind.members} if bind else {}
+
+
+@cache
+def _frames_of_former_members(count, binds, key):
+    return [frame(rumor, key) for rumor in former_members(count, binds)]
 
 
 class Client(ModelClient):
@@ -188,9 +195,9 @@ class Application:
         self.run(5)
 
     def make_old(self, count, binds=()):
-        for rumor in former_members(count, binds):
-            for address in (address for address, pod in self.pods.items() if pod.gossips):
-                self.lab.tell(self.lab.listening[address], rumor)
+        for supervisor in (self.lab.listening[address] for address, pod in self.pods.items() if pod.gossips):
+            for message in _frames_of_former_members(count, binds, supervisor.key):
+                supervisor.receive(message)
         self.run(2 * SWEEP_SECONDS)
 
     def bind(self, address):
