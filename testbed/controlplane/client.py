@@ -315,12 +315,12 @@ def wait_for(
 ) -> T:
     """Call `attempt` until its result is true, and return that result.
 
-    The polling slows down from a hundred to ten times a second. Raises a WaitError that names `what` and the last
-    result, or the last error of a type in `retry_on`.
+    The polling slows down from a hundred to ten times a second, or to every two seconds for expensive attempts. Raises
+    a WaitError that names `what` and the last result, or the last error of a type in `retry_on`.
     """
     deadline, pause = time.monotonic() + seconds, POLL_SECONDS / 10
     while True:
-        started = time.monotonic()
+        started, cpu_before = time.monotonic(), time.thread_time()
         try:
             if result := attempt():
                 return result
@@ -329,8 +329,10 @@ def wait_for(
             last = f"error was: {error}"
         if time.monotonic() > deadline:
             raise WaitError(f"timed out after {seconds:.0f} s waiting for {what}; the last {last}")
-        # An attempt that runs kubectl must leave the CPU to the programs that it waits for.
-        time.sleep(max(pause, min(time.monotonic() - started, 5 * pause)))
+        # An attempt must leave the CPU to the programs that it waits for, whether it runs kubectl or computes.
+        after_delay = min(time.monotonic() - started, 5 * pause)
+        after_computing = 20 * min(time.thread_time() - cpu_before, pause)
+        time.sleep(max(pause, after_delay, after_computing))
         pause = min(2 * pause, POLL_SECONDS)
 
 

@@ -11,6 +11,7 @@ from tests.deploy.confined import JSON_PATCH, add
 
 CONFIGURATION = "/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations/habitat-webhook"
 DEPLOYMENTS = (SERVE, CONTROLLER)
+LABEL = "app.kubernetes.io/name=habitat-webhook"
 
 
 class Installed:
@@ -51,14 +52,14 @@ class Installed:
         """Return the installation's objects in the whole cluster, except for its namespace."""
         kinds = self.cluster.kubectl("api-resources", "--verbs=list,delete", "-o", "name").split()
         queried = ",".join(kind for kind in kinds if kind not in ("events", "events.events.k8s.io", "pods"))
-        label = "-l=app.kubernetes.io/name=habitat-webhook"
-        names = self.cluster.kubectl("get", queried, "-A", label, "-o", "name", "--ignore-not-found").split()
+        names = self.cluster.kubectl("get", queried, "-A", "-l", LABEL, "-o", "name", "--ignore-not-found").split()
         # With Kubernetes 1.30, an empty list of admission policies is printed as an object.
         return [name for name in names if name != f"namespace/{NAMESPACE}" and not name.endswith("/<unknown>")]
 
     def assert_removed(self) -> None:
-        # A deleted Deployment's ReplicaSets go a moment later.
+        # A deleted Deployment's ReplicaSets go a moment later. Wait for that first, because `leftovers` is expensive.
         try:
+            self.cluster.wait("no ReplicaSet", lambda: not self.cluster.get("replicasets", "-A", "-l", LABEL)["items"])
             self.cluster.wait("nothing to be left", lambda: not self.leftovers())
         except WaitError as error:
             raise AssertionError(f"left: {self.leftovers()}") from error

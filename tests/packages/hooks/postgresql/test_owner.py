@@ -15,7 +15,7 @@ from tests.packages.hooks.postgresql.group import (
     discard_log,
     elect,
     insert,
-    populate,
+    populate_leader_first,
 )
 from tests.packages.hooks.postgresql.member import Member
 
@@ -27,7 +27,7 @@ def test_changed_password_takes_effect_and_is_never_shown(empty_members: list[Me
     for member in members:
         member.configure(log_min_duration_statement=0, log_statement="all")
         member.configure(shared_preload_libraries="pg_stat_statements", **{"pg_stat_statements.track": "all"})
-    populate(members)
+    populate_leader_first(members)
     a.run("CREATE EXTENSION pg_stat_statements")
     a.password_file.write_text("swordfish")
     assert_rows(members, "first")
@@ -54,7 +54,7 @@ def test_group_with_a_slow_restore_command_fails_over(postgresql: list[Member]) 
 
 def test_password_with_line_breaks_works_and_one_that_cannot_is_refused(empty_members: list[Member]) -> None:
     a, b = members = empty_members[:2]
-    populate(members)
+    populate_leader_first(members)
     password = "två\r\nlines\r"
 
     def is_accepted() -> bool:
@@ -149,10 +149,10 @@ def test_dump_of_another_group_is_restored_as_the_manual_says(empty_members: lis
     source.password_file = source.password_file.with_name("old-password")
     source.password_file.write_text("old")
     source.settings["synchronous"] = False
-    populate([source])
+    populate_leader_first([source])
     source.run("SET password_encryption = md5", "CREATE ROLE shop LOGIN PASSWORD 'md5 in version 13'")
     source.run("CREATE DATABASE shop OWNER shop")
-    populate([a, b])
+    populate_leader_first([a, b])
     a.run("DROP TABLE rows")
     source.shell(f"pg_dumpall > {a.data}/dump.sql && pg_dumpall --clean > {a.data}/clean.sql")
     a.shell(f"cd {a.data} && backup=dump.sql && {restore_command()}")
@@ -212,7 +212,7 @@ def test_bad_setting_is_named_and_the_last_good_ones_stay(empty_members: list[Me
     a, b = members = empty_members[:2]
     for member in members:
         member.configure(work_mem="5MB", **{"shop.plain": "it's a\\b", "shop.escaped": "it''s"})
-    populate(members)
+    populate_leader_first(members)
     assert a.sql("SELECT current_setting('shop.plain'), current_setting('shop.escaped')") == "it's a\\b|it's"
     for member in members:
         member.configure(work_mem="6MB", wrok_mem="1MB")
@@ -238,7 +238,7 @@ def test_bad_setting_is_named_and_the_last_good_ones_stay(empty_members: list[Me
 
 def test_follower_returns_from_a_manual_promotion_and_a_bad_alter_system(empty_members: list[Member]) -> None:
     a, b = members = empty_members[:2]
-    populate(members)
+    populate_leader_first(members)
     b.run("ALTER SYSTEM SET shared_preload_libraries = missing", "SELECT pg_promote(wait => false)")
     b.wait("a copy of its data", lambda: b.kept_copies)
     assert "refuses the new settings (shared_preload_libraries)" in b.log
@@ -259,7 +259,7 @@ def test_neither_a_former_leaders_slot_nor_an_absent_follower_keeps_the_log(empt
     for member in empty_members:
         member.settings["wal_keep_megabytes"] = 16
         member.configure(wal_level="logical")
-    populate(empty_members)
+    populate_leader_first(empty_members)
     a.run("SELECT pg_create_logical_replication_slot('subscriber', 'pgoutput')")
     segment = a.sql("SELECT pg_walfile_name(restart_lsn) FROM pg_replication_slots")
     c.stop()

@@ -14,7 +14,7 @@ from tests.packages.hooks.postgresql.group import (
     diverge,
     elect,
     insert,
-    populate,
+    populate_leader_first,
 )
 from tests.packages.hooks.postgresql.member import Member
 
@@ -23,7 +23,7 @@ def test_switchover_ends_although_archiver_and_subscriber_block_the_shutdown(emp
     """See Patroni's reports 1905 and 3522."""
     a, b, c = empty_members
     a.configure(archive_mode="on", archive_command="sleep 600", wal_level="logical", wal_sender_timeout=0)
-    populate(empty_members)
+    populate_leader_first(empty_members)
     a.run("CREATE PUBLICATION shop FOR ALL TABLES", "SELECT pg_create_logical_replication_slot('shop', 'pgoutput')")
     start = b"START_REPLICATION SLOT shop LOGICAL 0/0 (proto_version '1', publication_names 'shop')"
     assert a.session(replication="database").pgconn.exec_(start).status == psycopg.pq.ExecStatus.COPY_BOTH
@@ -63,7 +63,7 @@ def test_asynchronous_switchover_loses_no_commit(empty_members: list[Member]) ->
     a, b = members = empty_members[:2]
     for member in members:
         member.settings["synchronous"] = False
-    populate(members)
+    populate_leader_first(members)
     b.stop()
     insert(a, "second")
     for member in members:
@@ -77,7 +77,7 @@ def test_follower_joins_a_leader_without_free_connections_after_a_new_password(e
     """See CloudNativePG's reports 6761 and 3142."""
     a, b = members = empty_members[:2]
     a.configure(max_connections=10)
-    populate(members)
+    populate_leader_first(members)
     b.stop()
     session = a.session()
     with pytest.raises(psycopg.OperationalError, match="too many clients"):

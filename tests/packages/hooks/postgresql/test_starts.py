@@ -13,7 +13,7 @@ from tests.packages.hooks.postgresql.group import (
     base_backups,
     elect,
     insert,
-    populate,
+    populate_leader_first,
 )
 from tests.packages.hooks.postgresql.member import Member
 
@@ -109,7 +109,7 @@ def test_limits_that_a_standby_compares_go_down_and_up(empty_members: list[Membe
 
     for member in members:
         member.configure(**low)
-    populate(members)
+    populate_leader_first(members)
     assert in_force(a) == low
     for name, limits in (("raised", high), ("lowered", low)):
         # A rollout replaces the follower, which then leads a member with the old limits.
