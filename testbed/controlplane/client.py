@@ -332,7 +332,7 @@ def wait_for(
         # An attempt must leave the CPU to the programs that it waits for, whether it runs kubectl or computes.
         after_delay = min(time.monotonic() - started, 5 * pause)
         after_computing = 20 * min(time.thread_time() - cpu_before, pause)
-        time.sleep(max(pause, after_delay, after_computing))
+        time.sleep(max(pause, after_delay, min(after_computing, deadline - time.monotonic())))
         pause = min(2 * pause, POLL_SECONDS)
 
 

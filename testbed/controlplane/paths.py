@@ -29,7 +29,9 @@ def api_path(version: str) -> str:
 
 def collection_path(document: Document, resources: Sequence[Document]) -> str:
     """Return the path at which an object is created, given the `resources` that its API version offers."""
-    [resource] = (entry for entry in resources if entry["kind"] == document["kind"] and "/" not in entry["name"])
+    by_kind = {entry["kind"]: entry for entry in resources if "/" not in entry["name"]}
+    if not (resource := by_kind.get(document["kind"])):
+        raise ValueError(f"{document['apiVersion']} has no kind {document['kind']}; use one of {', '.join(by_kind)}")
     scope = f"/namespaces/{document['metadata'].get('namespace', 'default')}" if resource["namespaced"] else ""
     return f"{api_path(document['apiVersion'])}{scope}/{resource['name']}"
 

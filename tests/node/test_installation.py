@@ -135,7 +135,8 @@ def test_renewed_certificate_reaches_every_pod_by_itself(
         started = time.monotonic()
         for name in pods:
             remaining = int(started + MOUNT_SECONDS - time.monotonic())
-            assert installation.served_certificate(name, other_than=before, seconds=remaining) != before
+            served = installation.served_certificate(name, other_than=before, seconds=remaining)
+            assert served != before, f"{name} still serves the old certificate after {MOUNT_SECONDS} s"
         seconds = time.monotonic() - started
         running.wait_for_admissions(ADMISSIONS)
     result = running.result

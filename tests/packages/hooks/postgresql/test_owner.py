@@ -15,6 +15,7 @@ from tests.packages.hooks.postgresql.group import (
     discard_log,
     elect,
     insert,
+    populate,
     populate_leader_first,
 )
 from tests.packages.hooks.postgresql.member import Member
@@ -259,7 +260,7 @@ def test_neither_a_former_leaders_slot_nor_an_absent_follower_keeps_the_log(empt
     for member in empty_members:
         member.settings["wal_keep_megabytes"] = 16
         member.configure(wal_level="logical")
-    populate_leader_first(empty_members)
+    populate(empty_members)
     a.run("SELECT pg_create_logical_replication_slot('subscriber', 'pgoutput')")
     segment = a.sql("SELECT pg_walfile_name(restart_lsn) FROM pg_replication_slots")
     c.stop()
