@@ -39,8 +39,15 @@ MOUNT_SECONDS = 150
 ADMISSIONS = 200
 """The number of admissions that show that the webhook has recovered."""
 CONNECTION_FAILURE = re.compile(
-    r"failed calling webhook.*(EOF|connection reset by peer|connection refused|broken pipe)", re.DOTALL
+    r"failed calling webhook.*(EOF|connection reset by peer|connection refused|broken pipe"
+    r"|use of closed network connection|server closed idle connection)",
+    re.DOTALL,
 )
+"""The API server's errors for a call to a process that has died. A timeout or a certificate error is not among them.
+
+The last two occur if Go's client closes the dead connection just as a request starts to use it. See
+`readLoopPeekFailLocked` and `mapRoundTripError` in Go's net/http/transport.go.
+"""
 
 
 @pytest.fixture(scope="module")
