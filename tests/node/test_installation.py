@@ -11,6 +11,7 @@ import time
 from collections.abc import Callable, Iterator
 
 import pytest
+from cryptography import x509
 
 from testbed.controlplane.client import Cluster
 from testbed.image import product
@@ -84,6 +85,10 @@ def _ready_members(shop: Pods) -> dict[str, Manifest]:
     return _members(shop)
 
 
+def _serial_number(pem: str) -> int:
+    return x509.load_pem_x509_certificate(pem.encode()).serial_number
+
+
 def _describe_load(result: LoadResult) -> str:
     total = result.admitted + len(result.failed)
     return f"{total} admissions, {total / result.seconds:.0f} a second, the slowest {result.slowest * 1000:.0f} ms"
@@ -148,7 +153,7 @@ def test_renewed_certificate_reaches_every_pod_by_itself(
         running.wait_for_admissions(ADMISSIONS)
     result = running.result
     [after] = {installation.served_certificate(name) for name in pods}
-    assert after != before
+    assert _serial_number(after) != _serial_number(before)
     assert result.failed == []
     assert "nothing is wrong" in installation.cli("certs", "status")
     for name in pods:
