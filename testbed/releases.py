@@ -15,6 +15,7 @@ COMMITS = {
     "0.5.0": "204d4028",
     "0.6.0": "b77fff5e",
     "0.7.0": "4472fe54",
+    "0.8.0": "a2102c37",
 }
 """Five releases called themselves 0.2.0.dev0, so they are numbered here."""
 
