@@ -267,9 +267,10 @@ def test_removed_file_comes_back_neither_after_a_restart_nor_after_a_reboot(pod)
 
 
 STALE = {"pid": "7", "PID": "7", "a b.pid": "7\n/data\n", "RUNNING_PID": "7", ".X0-lock": "    7\n", "a.lock": ""}
-STALE |= dict.fromkeys(("pid-file", "pid_file", "app.pid.1", "app-pidfile", "pidfile.txt"), "7")
+STALE |= dict.fromkeys(("pid-file", "pid_file", "app.pid.1", "app-pidfile", "pidfile.txt", "app_pid_file"), "7")
 KEPT = {"db/queue": "x", "myid": "1", "Gemfile.lock": "GEM\n", "b.lock": "\n{}", "full.lock/a": "", "a\nb.pid": "7"}
-KEPT |= {"rapid": "7", "pidgin.db": "7", "appid": "7", "pid-settings": "gain = 7"}
+KEPT |= {"rapid": "7", "pidgin.db": "7", "appid": "7", "pid-settings": "gain = 7", "pid-list.csv": "7\n8\n9\n"}
+KEPT |= dict.fromkeys(("next_pid.txt", "last-pid", "pid.txt", "pid_max", "users.pid.csv", "pidfile-count"), "7")
 
 
 @needs_linux("stat -c")

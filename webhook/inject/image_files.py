@@ -32,8 +32,11 @@ _FOLDER, _MARKER = "current", "copied"
 
 _COPY = Script("init-image-files.sh").render(not_copied=NOT_COPIED, too_large=TOO_LARGE, failed=FAILED, folder=_FOLDER)
 _CLEAN, _REPLACE_LINKS = Script("launch-clean.sh"), Script("launch-clean-links.sh")
-_AS_A_WORD = ("{}", "{}[-_.]*", "*[-_.]{}", "*[-_.]{}[-_.]*")
-_PID_FILES = tuple(pattern.format(word) for word in ("pid", "pidfile") for pattern in _AS_A_WORD)
+_PID_FILES = (
+    *("pid", "*.pid", "*.pid.[0-9]", "running_pid"),
+    *("pidfile", "*[-_.]pidfile", "pidfile.txt", "pid[-_.]file", "*[-_.]pid[-_.]file"),
+)
+"""The word `pid` somewhere in a name is not enough: next_pid.txt is a counter, and pid-list.csv has a user's ids."""
 _LOCKS = ("lock", "*.lock", "lockfile", "*.lck", ".x*-lock")
 _NAME_TESTS = " -o ".join(f"-iname '{name}'" for name in (*_PID_FILES, *_LOCKS))
 
