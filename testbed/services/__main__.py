@@ -86,6 +86,7 @@ from testbed.services.packages import (
     REDIS_DEFAULTS,
     REDIS_PORT,
     REPORT,
+    SLOW_GREETERS,
     WEB,
     packages,
 )
@@ -211,7 +212,7 @@ def _installed_product(
     with contextlib.ExitStack() as cleanup:
         cluster, registry = cleanup.enter_context(connected(arguments.kubeconfig, scratch, keep=keep))
         product = Product(cluster, registry, cleanup.enter_context(fake_builder()), built[0], tree)
-        greeters = (GREETER, BINDING_GREETER, COPYING_GREETER, RECONFIGURING_GREETER)
+        greeters = (GREETER, BINDING_GREETER, COPYING_GREETER, RECONFIGURING_GREETER, *SLOW_GREETERS.values())
         for ident in (*WEB.values(), *PROXIES.values(), REPORT, *greeters):
             product.builder.publish(ident, PLAN, f"port = {HTTP_PORT}\n", (HTTP_PORT,))
         for ident in (REDIS, RECONFIGURING_REDIS):

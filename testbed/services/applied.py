@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import json
 import statistics
 import time
 from collections.abc import Iterator
@@ -12,7 +13,7 @@ from typing import NamedTuple
 from testbed.services import consumers, containers
 from testbed.services.clients import FAILURES, ResponseError, Traffic, client, http_get
 from testbed.services.former_members import make_old
-from testbed.services.packages import BINDING_GREETER, COPYING_GREETER, GREETER, HTTP_PORT, WEB
+from testbed.services.packages import BINDING_GREETER, COPYING_GREETER, GREETER, HTTP_PORT, SLOW_GREETERS, WEB
 from testbed.services.product import Product
 from testbed.services.results import Result
 from testbed.services.scenario import Batch, Run, Scenario
@@ -27,6 +28,10 @@ DELAY_SECONDS = 4
 NEW_PODS = 20
 _GOSSIP_SECONDS = 25
 """In this time, gossip reaches a pod in a ring with 100 former members, and its service restarts."""
+
+TIMED_PODS, _PODS_AT_ONCE = 10, 2
+_RESTART_SECONDS = 25
+"""In this time after its first start, a service of `SLOW_GREETERS` gets a late value, and has started again."""
 
 _TEXT = "from the ring"
 
@@ -179,6 +184,47 @@ def _count_pods_that_act(run: Run, case: Case) -> None:
     run.record(result)
 
 
+def _timing(run: Run, case: Case) -> None:
+    """Count the new pods that end with the value. `status` must name the others, and its advice must cure them."""
+    holder = _start(run, case._replace(package=GREETER, replicas=1), "holder")
+    _apply(holder, case)
+    workload = _start(run, case._replace(replicas=0))
+    result, count, with_value, named = Result(run.scenario.name), 0, 0, 0
+    while count < run.options.repeats(TIMED_PODS):
+        workload.scale(_PODS_AT_ONCE)
+        workload.wait_for_rollout()
+        time.sleep(_RESTART_SECONDS)
+        until("a response from each pod", lambda: all(map(_answers, workload.pods())))
+        pods, unsure = workload.pods(), _named_by_status(run)
+        count, with_value = count + len(pods), with_value + sum(map(_has_value, pods))
+        named += sum(pod.name in unsure for pod in pods)
+        silent = [pod.name for pod in pods if not (_has_value(pod) or pod.name in unsure)]
+        result.require(not silent, f"status does not name {silent}, which lack the value")
+        if count < run.options.repeats(TIMED_PODS):
+            workload.scale(0)
+            workload.wait_for_rollout()
+    workload.annotations["habitat.sh/wait-for-ring"], workload.spec["replicas"] = "true", _PODS_AT_ONCE
+    pods = workload.start().pods()
+    is_cured = all(map(_has_value, pods)) and _named_by_status(run).isdisjoint(pod.name for pod in pods)
+    result.require(is_cured, "wait-for-ring has not cured the pods")
+    result.note = f"of {count} pods, {with_value} have the value, and status names {named}"
+    run.record(result)
+
+
+def _answers(pod: Pod) -> bool:
+    try:
+        http_get(pod.address, HTTP_PORT)
+    except FAILURES:
+        return False
+    return True
+
+
+def _named_by_status(run: Run) -> set[str]:
+    report = json.loads(run.product.attempt("status", "-n", run.namespace, "-o", "json").stdout)
+    findings = (finding for ring in report["rings"] for finding in ring["findings"])
+    return {pod.partition("/")[2] for f in findings if f["code"] == "MayLackAppliedValues" for pod in f["pods"]}
+
+
 def _needs_its_ring(run: Run, case: Case) -> None:
     """Replace the only pod with one that cannot become Ready without the value or the file."""
     workload = _start(run, case)
@@ -219,6 +265,10 @@ _CASES = {
     "init/needed": (_needs_its_ring, _SLOW_INIT._replace(replicas=1, former_members=FORMER_MEMBERS)),
     "init/waits": (_rollouts, _SLOW_INIT._replace(waits=True)),
     "init/follower": (_followers, _SLOW_INIT._replace(topology="leader")),
+    **{
+        f"timing/{hooks}": (_timing, _SLOW_INIT._replace(package=ident, has_file=False, former_members=200))
+        for hooks, ident in SLOW_GREETERS.items()
+    },
 }
 _BATCHES = {"no-gossip": Batch("applied/no-gossip", _without_gossip)}
 

@@ -54,6 +54,12 @@ BINDING_GREETER = f"acme/greeter/1.2.0/{RELEASE}"
 """It does not start without the bind `backend`."""
 COPYING_GREETER = f"acme/greeter/1.3.0/{RELEASE}"
 """Its `init` hook copies the configuration, and takes three seconds. It has a `file-updated` hook."""
+SLOW_GREETERS = {
+    hooks: f"acme/greeter/2.{n}.0/{RELEASE}"
+    for n, hooks in enumerate(("plain", "copies", "reconfigure", "copies-reconfigure", "copies-twice"))
+}
+"""Their `init` hook takes twelve seconds, and may copy the configuration. The `reconfigure` hook of `copies-twice`
+copies it again and reloads it. Those of the others cannot reload the greeting."""
 REPORT = f"acme/report/1.0.0/{RELEASE}"
 """It binds to PostgreSQL with a password, and runs a query for each request to REPORT_PATH."""
 REPORT_PATH = "/cgi-bin/query"
@@ -246,6 +252,15 @@ def _build(folder: Path, programs: Mapping[str, Path], version: str) -> None:
     _service(
         origins, RECONFIGURING_GREETER, HTTP_PORT, f"{run} -W", greeter | {"hooks/reconfigure": _GREETER_RECONFIGURE}
     )
+    for name, ident in SLOW_GREETERS.items():
+        copy = "cp {{pkg.svc_config_path}}/haproxy.conf {{pkg.svc_var_path}}\n" if "copies" in name else ""
+        hooks = {"hooks/init": f"#!/bin/sh\n{copy}sleep 12\n"}
+        command = run.replace("config_path", "var_path") if copy else run
+        if "reconfigure" in name:
+            hooks["hooks/reconfigure"] = "#!/bin/sh\n"
+        elif name == "copies-twice":
+            hooks["hooks/reconfigure"], command = _GREETER_RECONFIGURE.replace("kill", f"{copy}kill"), f"{command} -W"
+        _service(origins, ident, HTTP_PORT, command, greeter | hooks)
 
 
 def plan_files(name: str) -> dict[str, str]:

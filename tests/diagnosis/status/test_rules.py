@@ -337,3 +337,17 @@ def test_applied_values_are_a_note_that_names_the_annotation_for_pods_without_it
     assert (note.kind.code, note.kind.severity) == ("StoredOnlyInRing", Severity.NOTE)
     assert "values from hab config apply and 2 files from hab file upload" in note.message
     assert ("wait-for-ring" in note.advice) is not waits
+
+
+@pytest.mark.parametrize(
+    ("reported", "named"),
+    [(NameSample(1, ("b",)), "b"), (NameSample(5, ("a", "b", "c")), "abcde"), (NameSample(1, ("gone",)), "")],
+)
+def test_report_names_the_pods_that_may_lack_applied_values(reported, named) -> None:
+    group = A.service_group
+    health = RingHealth(members=5, applied=(AppliedSummary(group, True, 0),), without_values={group: reported})
+    pods = [pod(name, "b" if name == "a" else "a") for name in "abcde"]
+    findings = report(*pods, services=[with_ring_state(service.desired_service(RING), to_text(health))]).all_findings
+    notes = [finding for finding in findings if finding.kind.code == "MayLackAppliedValues"]
+    assert [name for note in notes for name in note.pods] == [f"{RING.namespace}/{name}" for name in named]
+    assert sum("wait-for-ring" in finding.advice for finding in findings) == 1

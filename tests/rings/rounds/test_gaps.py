@@ -9,7 +9,7 @@ from testbed.supervisor.running.service import Package
 from tests.rings.newcomers.test_newcomers import CONFIG, FILE, OF_PROXY, OLD, VALUE, has_everything, ring
 from webhook.rings.gossip.reported import Election, Process, ReportedState, SupervisorIdentity
 from webhook.rings.gossip.reported_applied import MAX_CONTENT_BYTES
-from webhook.rings.gossip.reported_services import LoadedService
+from webhook.rings.gossip.reported_services import LoadedService, parse_loaded_service
 from webhook.rings.gossip.rumors import AppliedName, AppliedRumor
 from webhook.rings.messages import applied_copies
 from webhook.rings.observation.supervisors import LiveSupervisor
@@ -32,6 +32,33 @@ def test_value_and_file_follow_the_start_whenever_the_pod_is_ready(init_steps, r
     application = ring(OLD, size=1)
     new = start(application, package=replace(SLOW_INIT, init_steps=init_steps), ready_after=ready_after)
     assert application.seconds_until(lambda: has_acted(new)) <= 2 * init_steps + 9
+
+
+def test_reload_hook_of_supervisor_1_counts_as_a_reconfigure_hook():
+    hooks = {"init": {}, "reconfigure": None}
+    services = [{"service_group": "web.default", "hooks": hooks | {"reload": hook}} for hook in ({}, None)]
+    assert [parse_loaded_service(service).has_reconfigure_hook for service in services] == [True, False]
+
+
+def test_value_precedes_the_start_if_no_restart_would_follow_it():
+    application = ring(OLD, size=1)
+    new = start(application, package=Package(hooks=frozenset({"init", "reconfigure"}), init_steps=12))
+    application.seconds_until(lambda: new.service.runs)
+    assert VALUE in new.service.config
+
+
+@pytest.mark.parametrize("former_members", [0, OLD])
+@pytest.mark.parametrize("hooks", [(), ("init",), ("reconfigure",), ("init", "reconfigure")])
+@pytest.mark.parametrize("waits", [False, True])
+def test_round_names_each_pod_whose_hooks_may_have_missed_the_value(former_members, hooks, waits):
+    application = ring(former_members, size=1, waits_for_ring=True)
+    package = Package(hooks=frozenset(hooks), init_steps=12 if "init" in hooks else 0)
+    new = [start(application, package=package, waits_for_ring=waits) for _ in range(10)]
+    application.run(90)
+    # Only a service that has had the value in its last `init` hook has it for certain.
+    unsure = [s for s in new if hooks and VALUE not in s.config_at_init]
+    assert {pod.address for pod in application.result.without_values} == {s.address for s in unsure}
+    assert bool(unsure) == (not waits and ("reconfigure" in hooks or (bool(hooks) and not former_members)))
 
 
 @pytest.mark.parametrize("is_strict", [True, False])

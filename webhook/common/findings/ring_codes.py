@@ -450,6 +450,20 @@ class RingCode(FindingKind, Enum):
         ),
         Trait.STATUS_ONLY,
     )
+    MAY_LACK_APPLIED_VALUES = (
+        "MayLackAppliedValues",
+        Severity.NOTE,
+        (
+            "A service may run without the values of hab config apply, although its Supervisor has them. Its pod did "
+            "not wait for the ring, and its package has an init or reconfigure hook."
+        ),
+        (
+            'Set habitat.sh/wait-for-ring: "true" on the pod template, so that the new pods start with the values. If '
+            "that rollout would stop all pods of the ring at once, move the values into the manifest instead: "
+            f"{DOCS_URL}/applied-configuration.md#if-a-pod-does-not-wait"
+        ),
+        Trait.STATUS_ONLY,
+    )
     RESPONSE_TOO_LARGE = (
         "ResponseTooLarge",
         Severity.ERROR,

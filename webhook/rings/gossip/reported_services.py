@@ -61,6 +61,10 @@ class LoadedService:
     has_init_hook: bool = False
     has_file_hook: bool = False
     """Whether its package has the hook `file-updated`."""
+    has_reconfigure_hook: bool = False
+    """Whether a hook takes the place of the restart for a changed configuration. In 1.6, `reload` does that, too."""
+    has_restarted_for_change: bool = False
+    """Whether its last process has ended for a changed configuration, hook, or package."""
 
     @property
     def groups(self) -> tuple[str, ...]:
@@ -97,6 +101,8 @@ def parse_loaded_service(service: Mapping[str, Any]) -> LoadedService | None:
     is_kept = 0 < len(supplied) <= MAX_EXPORTS_BYTES
     digest = hash(_to_json([mapping(service, "pkg").get("ident"), configuration]))
     major = _MAJOR_VERSION.match(_text(mapping(service, "sys").get("version")))
+    hooks = {name for name, hook in mapping(service, "hooks").items() if hook is not None}
+    last_end = _text(mapping(service, "last_process_state").get("termination_reason"))
     return LoadedService(
         group,
         tuple(binds),
@@ -105,8 +111,10 @@ def parse_loaded_service(service: Mapping[str, Any]) -> LoadedService | None:
         supervisor=int(major[1]) if major else None,
         needs_follower=_needs_follower(configuration),
         has_strict_binds=service.get("binding_mode") != "relaxed",
-        has_init_hook=mapping(service, "hooks").get("init") is not None,
-        has_file_hook=mapping(service, "hooks").get("file_updated") is not None,
+        has_init_hook="init" in hooks,
+        has_file_hook="file_updated" in hooks,
+        has_reconfigure_hook=not hooks.isdisjoint(("reconfigure", "reload")),
+        has_restarted_for_change=last_end.endswith("_updated"),
     )
 
 

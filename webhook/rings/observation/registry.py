@@ -247,6 +247,12 @@ class SupervisorRegistry:
             self._routine_check_at = now + ROUTINE_CHECK_SECONDS
         self.verify([container.pod for container in due[:_MAX_CHECKS_PER_ROUND]], now)
 
+    def refresh(self, pods: Iterable[RingPod], now: float) -> None:
+        """Read the services of a few of these pods again, if their last check is older than the routine interval."""
+        checks = {pod: self._containers[pod.uid].crashes.checked_at for pod in pods}
+        due = [pod for pod in sorted(checks, key=checks.__getitem__) if now - checks[pod] >= ROUTINE_CHECK_SECONDS]
+        self.verify(due[:_MAX_CHECKS_PER_ROUND], now)
+
     def last_known(self, uid: str) -> LastKnown:
         """Return what is known about a pod."""
         container = self._containers.get(uid)

@@ -109,6 +109,8 @@ class RingHealth:
     """The number of Supervisors with discovery services that answer. They are not among the `members`."""
     applied: tuple[AppliedSummary, ...] = ()
     """The groups with results of `hab config apply` or `hab file upload`."""
+    without_values: Mapping[str, NameSample] = field(default_factory=dict)
+    """The pods of each of these groups whose service may run without the applied values."""
 
     @property
     def whole(self) -> bool:
@@ -188,8 +190,16 @@ def _summarize_probes(
         former_groups=result.age.groups,
         age_causes=_age_causes(result),
         applied=tuple(result.applied),
+        without_values=_names_by_group(result.without_values, ring),
         without_peers=sum(not supervisor.pod.gossips for supervisor in result.supervisors),
     )
+
+
+def _names_by_group(pods: Iterable[RingPod], ring: Ring) -> dict[str, NameSample]:
+    groups: dict[str, list[RingPod]] = defaultdict(list)
+    for pod in pods:
+        groups[pod.service_group].append(pod)
+    return {group: pod_names(members, ring) for group, members in groups.items()}
 
 
 def _has_single_member(pods: Sequence[RingPod], members: Sequence[LiveSupervisor], result: RoundResult) -> bool:

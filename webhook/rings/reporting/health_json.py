@@ -69,6 +69,11 @@ def _to_json(health: RingHealth, max_names: int) -> str:
         "formerBy": [[cause.group, cause.count, cause.in_group_bind] for cause in health.age_causes[:max_names]],
         "withoutPeers": health.without_peers,
         "applied": [list(summary) for summary in health.applied],
+        "withoutValues": {
+            summary.group: names_to_json(names, max_names)
+            for summary in health.applied
+            if (names := health.without_values.get(summary.group))
+        },
         "leaders": dict(open_first[: 2 * max_names]),
         **{
             key: names_to_json(names, max_names) for name, key in _JSON_KEYS.items() if (names := getattr(health, name))
@@ -122,6 +127,7 @@ def from_text(text: str) -> RingHealth | None:
     unreachable = {error: read_names(stored_errors, error) for error in ProbeError if error in stored_errors}
     names = {name: read_names(fields, key) for name, key in _JSON_KEYS.items()}
     keys = tuple(filter(None, map(_read_key, sequence(fields, "keys")[:MAX_NAMES])))
+    by_group = mapping(fields, "withoutValues")
     return RingHealth(
         members=read_count(fields.get("members")),
         former_members=read_count(fields.get("former")),
@@ -129,6 +135,7 @@ def from_text(text: str) -> RingHealth | None:
         age_causes=tuple(filter(None, map(_read_age_cause, sequence(fields, "formerBy")[:MAX_NAMES]))),
         without_peers=read_count(fields.get("withoutPeers")),
         applied=tuple(filter(None, map(_read_applied, sequence(fields, "applied")))),
+        without_values={group: read_names(by_group, group) for group in by_group},
         leaders=leaders,
         unreachable=unreachable,
         keys=keys,

@@ -19,6 +19,7 @@ import orjson
 from webhook.rings.binds.deliverer import Deliverer
 from webhook.rings.binds.views import View
 from webhook.rings.core.awaited import may_be_waiting
+from webhook.rings.core.pods import RingPod
 from webhook.rings.gossip.reported import SupervisorIdentity
 from webhook.rings.gossip.reported_services import Bind
 from webhook.rings.gossip.rumors import AppliedName, AppliedRumor, ServiceRumor
@@ -29,7 +30,7 @@ from webhook.rings.newcomers.postponed import PostponedCopies
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.observation.registry import SupervisorRegistry
 from webhook.rings.observation.supervisors import LiveSupervisor, Observation
-from webhook.rings.rounds.gaps import Delays, would_be_missed
+from webhook.rings.rounds.gaps import Delays, may_run_without_values, would_be_missed
 from webhook.rings.rounds.sender import MessageSender, Postpone, is_result, never
 
 
@@ -56,7 +57,7 @@ class Deliveries:
     """The deliveries of the active controller to one ring."""
 
     def __init__(self, registry: SupervisorRegistry, binds: Deliverer, new_sender: Callable[[], MessageSender]) -> None:
-        self.applied = AppliedCopier(registry)
+        self._registry, self.applied = registry, AppliedCopier(registry)
         self._binds, self._members = binds, MemberCopier(registry)
         self._sender, self._new_sender = new_sender(), new_sender
         self._postponed, self._delays = PostponedCopies(), Delays()
@@ -101,6 +102,14 @@ class Deliveries:
         self._members.record_sent(sent)
 
         self._copy_applied(recipients, delivered, now, of_all_groups=not hurried)
+
+    def without_values(self, members: Observation, now: float, *, hurried: bool) -> list[RingPod]:
+        """Return the pods whose service may run without the applied values of its group."""
+        groups = {summary.group for summary in self.applied.summaries if summary.has_values}
+        unsure = [s for s in members.supervisors if s.pod.service_group in groups and may_run_without_values(s)]
+        if not hurried:  # The routine checks would take minutes to notice the restarts in a large group.
+            self._registry.refresh([s.pod for s in unsure if s.service and not s.service.has_reconfigure_hook], now)
+        return [member.pod for member in unsure]
 
     def _copy_applied(
         self, members: Sequence[LiveSupervisor], delivered: Delivered, now: float, *, of_all_groups: bool = False

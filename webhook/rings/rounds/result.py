@@ -34,3 +34,5 @@ class RoundResult:
     """The problems by pod uid."""
     age: Age = field(default_factory=Age)
     applied: Sequence[AppliedSummary] = ()
+    without_values: Sequence[RingPod] = ()
+    """The pods whose service may run without the applied values of its group."""

@@ -116,6 +116,7 @@ class RoundRunner:
             self._deliverer.problems,
             self._deliverer.age,
             self._deliveries.applied.summaries,
+            self._deliveries.without_values(members, now, hurried=standby or self._schedule.is_hurried),
         )
 
     def forget_leaders(self) -> None:
