@@ -30,8 +30,8 @@ _GOSSIP_SECONDS = 25
 """In this time, gossip reaches a pod in a ring with 100 former members, and its service restarts."""
 
 TIMED_PODS, _PODS_AT_ONCE = 10, 2
-_RESTART_SECONDS = 25
-"""In this time after its first start, a service of `SLOW_GREETERS` gets a late value, and has started again."""
+_LATE_SECONDS = 10
+"""In this time after its first start, a service gets a late value, and reloads or begins to restart."""
 
 _TEXT = "from the ring"
 
@@ -191,22 +191,23 @@ def _timing(run: Run, case: Case) -> None:
     workload = _start(run, case._replace(replicas=0))
     result, count, with_value, named = Result(run.scenario.name), 0, 0, 0
     while count < run.options.repeats(TIMED_PODS):
+        workload.scale(0)
+        until("the last pods to end", lambda: not workload.pods(), poll=2)
         workload.scale(_PODS_AT_ONCE)
-        workload.wait_for_rollout()
-        time.sleep(_RESTART_SECONDS)
-        until("a response from each pod", lambda: all(map(_answers, workload.pods())))
+        until("Ready pods", workload.rolled_out, poll=2)
+        time.sleep(_LATE_SECONDS)
+        until("a response from each pod", lambda: all(map(_answers, workload.pods())), poll=2)
         pods, unsure = workload.pods(), _named_by_status(run)
         count, with_value = count + len(pods), with_value + sum(map(_has_value, pods))
         named += sum(pod.name in unsure for pod in pods)
         silent = [pod.name for pod in pods if not (_has_value(pod) or pod.name in unsure)]
         result.require(not silent, f"status does not name {silent}, which lack the value")
-        if count < run.options.repeats(TIMED_PODS):
-            workload.scale(0)
-            workload.wait_for_rollout()
-    workload.annotations["habitat.sh/wait-for-ring"], workload.spec["replicas"] = "true", _PODS_AT_ONCE
-    pods = workload.start().pods()
-    is_cured = all(map(_has_value, pods)) and _named_by_status(run).isdisjoint(pod.name for pod in pods)
-    result.require(is_cured, "wait-for-ring has not cured the pods")
+    if named:
+        workload.annotations["habitat.sh/wait-for-ring"], workload.spec["replicas"] = "true", _PODS_AT_ONCE
+        workload.apply()
+        until("the rollout", workload.rolled_out, poll=2)
+        is_cured = all(map(_has_value, workload.pods())) and not _named_by_status(run)
+        result.require(is_cured, "wait-for-ring has not cured the pods")
     result.note = f"of {count} pods, {with_value} have the value, and status names {named}"
     run.record(result)
 
