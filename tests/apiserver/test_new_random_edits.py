@@ -1,4 +1,4 @@
-"""After random edits of a running workload, the same line of `habitat-webhook new` loses nothing in silence.
+"""After random edits of a running workload and its other objects, the same line of `new` loses nothing in silence.
 
 Each seed draws a line, a way to create the workload, and edits that arrive in the ways that owners use. Set
 NEW_EDIT_SEEDS to try more seeds.
@@ -96,10 +96,98 @@ def scale(workload):
     workload["spec"]["replicas"] = 5
 
 
+def set_image(workload):
+    container(workload)["image"] = "mirror.example.com/own:99.0-20270101000000"
+
+
 EDITS = (
     *(add_setting, change_settings, add_volume, move_password, add_password, add_sidecar),
-    *(set_resources, set_options, set_user, set_probe, scale),
+    *(set_resources, set_options, set_user, set_probe, scale, set_image),
 )
+
+
+def publish_on_port_80(service):
+    service["spec"]["ports"][0] |= {"port": 80, "targetPort": service["spec"]["ports"][0]["port"]}
+
+
+def rename_port(service):
+    service["spec"]["ports"][0]["name"] = "own"
+
+
+def add_port(service):
+    service["spec"]["ports"].append({"name": "metrics", "port": 9100})
+
+
+def select_green(service):
+    service["spec"]["selector"]["app"] = "green"
+
+
+def select_track(service):
+    service["spec"]["selector"]["track"] = "green"
+
+
+def open_node_port(service):
+    service["spec"]["type"] = "NodePort"
+
+
+def allow_two(budget):
+    budget["spec"]["maxUnavailable"] = 2
+
+
+def require_two(budget):
+    budget["spec"] = {"minAvailable": 2, "selector": budget["spec"]["selector"]}
+
+
+def edit_file(config_map):
+    config_map["data"][min(config_map["data"])] += "\n# hunter2"
+
+
+def add_key(stored):
+    stored["data"] = stored.get("data", {}) | {"own": "aHVudGVyMg=="}
+
+
+def annotate(document):
+    document["metadata"].setdefault("annotations", {})["example.com/token"] = "hunter2"
+
+
+OBJECT_EDITS = {
+    "Service": (publish_on_port_80, rename_port, add_port, select_green, select_track, open_node_port, annotate),
+    "PodDisruptionBudget": (allow_two, require_two, annotate),
+    "ConfigMap": (edit_file, add_key, annotate),
+    "Secret": (add_key, annotate),
+}
+
+
+def edit_object(owner, document, choice, pipe):  # noqa: F811
+    """Make two edits in the saved manifest of an object and apply that, or make them in the cluster."""
+    is_saved = choice.random() < 0.3
+    edited = copy.deepcopy(document) if is_saved else owner.read(document)
+    for edit in choice.sample(OBJECT_EDITS[document["kind"]], 2):
+        edit(edited)
+    if is_saved:  # kubectl cannot replace a port or a limit that no earlier apply has set.
+        owner.kubectl("delete", document["kind"], document["metadata"]["name"])
+        owner.send([edited], pipe)
+    else:
+        owner.cluster.administer("PUT", object_path(owner, document), edited)
+
+
+def object_path(owner, document):  # noqa: F811
+    root = "/api/v1" if document["apiVersion"] == "v1" else f"/apis/{document['apiVersion']}"
+    return f"{root}/namespaces/{owner.namespace}/{document['kind'].lower()}s/{document['metadata']['name']}"
+
+
+def object_facts(owner, saved):  # noqa: F811
+    """Return the values of the other objects, each by its object and the word with which a note would name it."""
+    found = {}
+    for document in saved[1:]:
+        live, subject = owner.read(document), f"{document['kind']} {document['metadata']['name']}"
+        values = live.get("spec", {}) | live.get("data", {}) | live["metadata"].get("annotations", {})
+        values |= {f"ports.{port['port']}": port for port in values.pop("ports", ())}
+        if "type" in values:  # The API server sets and clears these with the type.
+            values = {name: value for name, value in values.items() if name != "externalTrafficPolicy"}
+            values = {name: {**v, "nodePort": None} if name.startswith("ports.") else v for name, v in values.items()}
+        found |= {(subject, name): value for name, value in values.items() if "last-applied" not in name}
+    return found
 
 
 def deliver(owner, saved, edit, way, editor):  # noqa: F811
@@ -166,16 +254,29 @@ def test_same_line_loses_nothing_in_silence(owner, editor, seed):  # noqa: F811
     ways = sorted((choice.choice(WAYS) for _ in edits[3:]), key=lambda way: way in ("edit", "patch"))
     for edit, way in zip(edits[3:], ways, strict=True):
         deliver(owner, saved, edit, way, editor)
+    for document in saved[1:]:
+        edit_object(owner, document, choice, pipe)
 
     for _ in range(2):  # The second run must not take what the first has kept for a flag that was removed.
         before, result = facts(owner, saved), owner.attempt(*line, "-n", owner.namespace)
         if result.exit_code:
             assert (result.stdout, "--replicas" in result.stderr, scale in edits) == ("", True, True), result.stderr
             return
+        objects_before = object_facts(owner, saved)
         owner.send(parse_yaml_stream(result.stdout), pipe)
-        after = facts(owner, saved)
+        after, objects_after = facts(owner, saved), object_facts(owner, saved)
         lost = {name for name, value in before.items() if after.get(name) != value}
         # Only a value that a flag can set may be taken for a change of the command.
-        assert lost <= {"own", "workers", "min-slaves-to-write", *(["replicas"] if "--replicas=3" in line else [])}
+        of_flags = {"own", "workers", "min-slaves-to-write", "image"}
+        assert lost <= {*of_flags, *(["replicas"] if "--replicas=3" in line else [])}
         notes = [note for note in result.stderr.splitlines() if re.search("manifest (removes|changes)", note)]
         assert [name for name in lost if name not in "".join(notes)] == [], result.stderr
+        assert result.stderr.startswith("warning: ") == ("image" in lost)
+        changed = {key for key, value in objects_before.items() if objects_after.get(key) != value}
+        named = {(subject, name) for subject, name in objects_before for note in notes if is_named(subject, name, note)}
+        assert named == changed, result.stderr
+        assert not re.search("hunter2|aHVudGVyMg", result.stderr)
+
+
+def is_named(subject, name, note):
+    return note.endswith(f" {subject}") and re.search(rf"[ .]{re.escape(name)}[ ,/]", note.removesuffix(subject))

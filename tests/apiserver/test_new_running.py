@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import json
 import os
+import re
+import shlex
 from dataclasses import dataclass
 
 import pytest
@@ -131,3 +133,74 @@ def test_stateful_set_that_was_deleted_without_its_pods_keeps_its_size(owner):
     owner.kubectl("delete", "statefulset", "redis", "--cascade=orphan")
     owner.kubectl("delete", "pod", "redis-3", "--force")  # Its claim stays, as after scaling down.
     assert owner.new(*LINES["redis"])[0]["spec"]["replicas"] == 3
+
+
+def follow(owner, note):
+    """Run the command at the end of a note."""
+    owner.cluster.kubectl(*shlex.split(note.rpartition(": kubectl ")[2]))
+
+
+def notes_with(text, result):
+    return [note for note in result.stderr.splitlines() if text in note]
+
+
+@pytest.mark.parametrize("way", [CLIENT_SIDE, SERVER_SIDE], ids=["client-side", "server-side"])
+@pytest.mark.parametrize("is_own", [False, True], ids=["declared port", "own Service"])
+def test_service_that_stays_headless_gets_an_address_by_the_steps_of_a_note(cluster, namespace, way, is_own):
+    with builder_for_lines() as builder:
+        builder.publish("acme/worker/1.0.0/20261102120000", "", "threads = 1")
+        owner, line = Owner(cluster, namespace, builder.url), ("acme/worker", "--storage=1Gi", "--force")
+        owner.send(documents := owner.new(*line), way)
+        if is_own:
+            service = documents[1] | {"metadata": {"name": "worker"}, "spec": {"ports": [{"port": 80}]}}
+        else:
+            builder.publish("acme/worker/1.1.0/20261103120000", "pkg_exposes=(port)", "port = 80", (80,))
+            service = owner.new(*line)[1]
+        owner.send([service], way)
+        assert owner.read(service)["spec"]["clusterIP"] == "None"
+        [note] = notes_with("stays headless", owner.attempt(*line, "-n", namespace))
+        follow(owner, note)
+        owner.send([service], way)
+        assert owner.read(service)["spec"]["clusterIP"] != "None"
+        assert notes_with("headless", owner.attempt(*line, "-n", namespace)) == []
+
+
+@pytest.mark.parametrize("way", [CLIENT_SIDE, SERVER_SIDE], ids=["client-side", "server-side"])
+def test_port_that_forwards_stays_and_follows_the_port_of_the_service(owner, way):
+    owner.send(documents := owner.new(*LINES["web"]), way)
+    owner.kubectl("patch", "service/web", "--type=json", "-p", '[{"op":"add","path":"/spec/ports/0/port","value":80}]')
+    for flags, target in (((), 8080), ((), 8080), (("--config=port = 9090",), 9090)):
+        owner.send(owner.new(*LINES["web"], *flags), way)
+        [port] = owner.read(documents[1])["spec"]["ports"]
+        assert (port["port"], port["targetPort"]) == (80, target)
+
+
+@pytest.mark.parametrize(
+    ("reference", "port", "keys"),
+    [
+        ("service/web", "/spec/ports/0", ["port", "targetPort"]),
+        ("deployment/web", "/spec/template/spec/containers/0/ports/0", ["containerPort"]),
+    ],
+)
+def test_port_that_kubectl_would_duplicate_has_a_note_with_the_cure(owner, reference, port, keys):
+    def set_number(number):
+        patch = [{"op": "add", "path": f"{port}/{key}", "value": number} for key in keys]
+        owner.kubectl("patch", reference, "--type=json", "-p", json.dumps(patch))
+
+    owner.send(owner.new(*LINES["web"]))
+    set_number(81)
+    result = owner.attempt(*LINES["web"], "-n", owner.namespace)
+    assert "Duplicate value" in owner.kubectl(*CLIENT_SIDE, "-f", "-", input=result.stdout, check=False)
+    [note] = notes_with("refuses", result)
+    assert f"change its {' and '.join(keys)} to 8080" in note
+    set_number(8080)
+    owner.send(parse_yaml_stream(result.stdout))
+
+
+@pytest.mark.parametrize("way", [CLIENT_SIDE, SERVER_SIDE, ("create",)], ids=["client-side", "server-side", "create"])
+@pytest.mark.parametrize("name", LINES)
+def test_defaults_of_the_api_server_are_no_change(owner, name, way):
+    owner.send(owner.new(*LINES[name]), way)
+    assert not re.findall(
+        "manifest (?:changes|removes|adds|keeps).*", owner.attempt(*LINES[name], "-n", owner.namespace).stderr
+    )

@@ -22,7 +22,8 @@ DURABLE = '--config=appendonly = "yes"'
 class Printed:
     def __init__(self, result):
         self.exit_code, self.text, self.notes = result.exit_code, result.stdout, result.stderr
-        self.objects = {document["kind"]: document for document in parse_yaml_stream(self.text)}
+        self.documents = parse_yaml_stream(self.text)
+        self.objects = {document["kind"]: document for document in self.documents}
         if self.objects:
             template = next(iter(self.objects.values()))["spec"]["template"]
             self.annotations, self.spec = template["metadata"]["annotations"], template["spec"]
@@ -31,7 +32,8 @@ class Printed:
 
     def apply(self, api):
         """Store the objects. Later changes of this instance are patches."""
-        for kind, document in self.objects.items():
+        for document in self.documents:
+            kind = document["kind"]
             applied = {"kubectl.kubernetes.io/last-applied-configuration": json.dumps(document)}
             document["metadata"].setdefault("annotations", {}).update(applied)
             api[f"{kind.lower()}s/{document['metadata']['name']}"] = (
@@ -65,6 +67,7 @@ def new(api):
     with builder_for_lines() as builder:
         builder.publish("acme/api/1.0.0/20261102120000", "pkg_binds=([db]=port)", "port = 80", (80,))
         builder.publish("core/elasticsearch/6.8.23/20261102120000", "", "port = 9200", (9200,))
+        builder.publish("core/etcd/3.5.0/20261102120000", "pkg_exposes=(port)", "port = 2379", (2379,))
         builder.publish("acme/worker/1.0.0/20261102120000", "pkg_shutdown_timeout_sec=40", "threads = 1")
         yield lambda *line: Printed(
             run("new", *line, "--kubeconfig", api.kubeconfig, HAB_BLDR_URL=builder.url, NO_PROXY="*")

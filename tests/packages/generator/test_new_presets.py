@@ -1,5 +1,6 @@
 """What each file in webhook/common/plans makes `new` print, and which presets a running workload is spared."""
 
+import re
 import subprocess
 
 import pytest
@@ -31,7 +32,7 @@ def test_manifest_of_each_plan_passes_strict_and_stays_the_same(line, new, api):
     first = new(*line).apply(api)
     injected, second = inject(first.text, "--strict"), new(*line)
     assert injected.exit_code == 0, injected.stderr
-    assert (second.text, "the running workload" in second.notes) == (first.text, False)
+    assert (second.text, re.findall("the manifest (?:changes|removes|adds|keeps) .*", second.notes)) == (first.text, [])
 
 
 @pytest.mark.parametrize("plan", [plan for plan in PLANS if plan.presets or plan.is_database], ids=lambda p: p.names[0])

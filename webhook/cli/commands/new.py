@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import fields, replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -15,13 +16,14 @@ from webhook.cli.options.common import connection_options, namespace_option, par
 from webhook.cli.options.packages import DEFAULT_MAX_GIB, PACKAGE_HELP, PackageOptions, package_errors, package_options
 from webhook.common.plans.catalog import find_plan
 from webhook.common.runtime.errors import CommandError
-from webhook.common.runtime.terminal import echo_data, note
+from webhook.common.runtime.terminal import echo_data, note, warn
 from webhook.common.text import PROGRAM, escape_controls, list_names, quote_value
-from webhook.diagnosis.cluster.existing_workload import read_existing
+from webhook.diagnosis.cluster.existing_workload import read_existing, read_objects
 from webhook.diagnosis.cluster.preflight import preflight_warnings
 from webhook.inject.annotations.kinds import BIND, GROUP, OBJECT
 from webhook.inject.decide import INJECTION_LABEL
 from webhook.packages.generator.clustered import DEFAULT_STORAGE
+from webhook.packages.generator.comparison import downgrade_warnings
 from webhook.packages.generator.defaults import with_hooks_of
 from webhook.packages.generator.existing import Existing
 from webhook.packages.generator.flags import (
@@ -161,11 +163,11 @@ Exit status:
     help="Use your own Secret, and print none. It needs the key user.toml, or the key that a note names.",
 )
 @click.option(
-    "--recommended",
-    "is_recommended",
-    is_flag=True,
-    help="Add the settings that could disturb a running workload, such as compaction, a login, or a headless "
-    "Service.  [default: if the workload is known to be new, or has them]",
+    "--recommended/--no-recommended",
+    default=None,
+    help="Whether to add the settings that could disturb a running workload, such as compaction or a login, and the "
+    "headless Service of a StatefulSet without a port. A workload that has them keeps them.  [default: the settings if "
+    "the workload is known to be new; the Service if its name is known to be free]",
 )
 @click.option("--package-hooks", is_flag=True, help="Keep the package's own hooks in a PostgreSQL leader group.")
 @click.option("--restricted", is_flag=True, help="Run without root, as the Pod Security Standard restricted requires.")
@@ -189,6 +191,7 @@ def new(*, defaults: bool, force: bool, offline: bool, **values: Any) -> None:
     Ports, binds, and the default configuration come from the package. Comments in the manifest say what is left to fill
     in. A leader group of a known public package gets its readiness command, its settings, and a Secret with passwords.
     If the workload runs already, it keeps its passwords, its configuration, its choice of hooks, and your additions.
+    Notes name each live value that the manifest changes, and a warning says if its release is older.
     The command creates nothing in the cluster, and builds no image: use `habitat-webhook image` for that.
     """
     package_flags = PackageOptions(**{field.name: values.pop(field.name) for field in fields(PackageOptions)})
@@ -202,9 +205,9 @@ def new(*, defaults: bool, force: bool, offline: bool, **values: Any) -> None:
             raise CommandError(_metadata_is_empty(description))
         echo_data("\n".join(map(escape_controls, default_toml.expandtabs(4).splitlines())))
         return
-    if description.default_toml is None:
-        note(_metadata_is_empty(description))
+    package_notes = [_metadata_is_empty(description)] if description.default_toml is None else []
     if not description.is_service and not force:
+        note(*package_notes)
         reason = "Builder shows no ports, binds or configuration" if description.hooks is None else "it has no run hook"
         raise CommandError(
             f"{description.package} does not look like a service: {reason}. "
@@ -221,9 +224,11 @@ def new(*, defaults: bool, force: bool, offline: bool, **values: Any) -> None:
         with package_errors():
             obstacle = restart_delay_obstacle(description, workload.image, _supervisor_sources(package_flags))
         workload = replace(workload, restart_delay_obstacle=obstacle)
-    manifest = generate(description, workload, existing)
+    manifest = generate(description, workload, existing, partial(read_objects, kubeconfig, context, existing.namespace))
     description, workload, text = manifest.description, manifest.workload, manifest.text
     echo_data(text, nl=False)
+    warn(*downgrade_warnings(description, workload, existing))
+    note(*package_notes)
     try:
         cluster_notes = () if offline else tuple(preflight_warnings(text, workload.namespace, kubeconfig, context))
     except CommandError as error:

@@ -18,7 +18,7 @@ from webhook.common.kube.errors import ApiError, none_on_status
 from webhook.common.kube.paths import path_to
 from webhook.common.names.keys import PREFIX, SWITCHOVER, SWITCHOVER_REFUSED
 from webhook.common.runtime.errors import CommandError
-from webhook.common.runtime.terminal import echo
+from webhook.common.runtime.terminal import echo, warn
 from webhook.common.text import PROGRAM, escape_controls, quote_value
 from webhook.diagnosis.cluster.connection import api_errors, connect, describe_connection_error
 from webhook.diagnosis.cluster.pod_watch import PodWatch, watch_pods
@@ -156,7 +156,7 @@ def _parse_workload(words: tuple[str, ...]) -> tuple[str, str]:
 
 def _warn(text: str) -> None:
     if text:
-        echo(f"{click.style('warning:', fg='yellow')} {escape_controls(text)}", err=True)
+        warn(text)
 
 
 def _warn_about_replication(client: Client, pod: RingPod, *, confirm: bool) -> bool:

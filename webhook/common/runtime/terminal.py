@@ -41,6 +41,12 @@ def echo(text: str, *, err: bool) -> None:
     click.echo(text, err=err, color=False if os.environ.get("NO_COLOR") else None)
 
 
+def warn(*texts: str) -> None:
+    """Print each text as a warning on standard error."""
+    for text in texts:
+        echo(f"{click.style('warning:', fg='yellow')} {escape_controls(text)}", err=True)
+
+
 def note(*texts: str) -> None:
     """Print each text as a note on standard error."""
     for text in texts:

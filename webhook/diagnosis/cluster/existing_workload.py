@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 from base64 import b64decode
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 from typing import Any
@@ -20,7 +20,9 @@ from webhook.common.objects.raw import annotations_of, mapping, sequence
 from webhook.common.runtime.errors import CommandError
 from webhook.diagnosis.cluster.connection import describe_api_error
 from webhook.diagnosis.queries import collection_path, list_objects
-from webhook.packages.generator.existing import Existing, StoredData, StoredWorkload
+from webhook.packages.generator.existing import Existing, StoredData, StoredObject, StoredWorkload
+
+_RETRY = ". Try again, or add --offline if the workload is new"
 
 
 class _UnreadableError(Exception):
@@ -60,6 +62,24 @@ def read_existing(
     return existing
 
 
+def read_objects(
+    kubeconfig: Path | None, context: str, namespace: str, references: Sequence[tuple[str, str]]
+) -> dict[tuple[str, str], StoredObject]:
+    """Read objects by kind and name. A failure does not stop the command, because no data depends on them."""
+
+    def read(client: Client, kind: str, name: str) -> StoredObject:
+        root = "/apis/policy/v1" if kind == "PodDisruptionBudget" else "/api/v1"
+        try:
+            return StoredObject(_get(client, root, namespace, kind, name))
+        except (_UnreadableError, _NoConnectionError) as error:
+            return StoredObject(error=str(error))
+        except CommandError as error:
+            return StoredObject(error=error.message.removesuffix(_RETRY))
+
+    with closing(Client.connect(kubeconfig, context=context, as_user=True)) as client:
+        return {reference: read(client, *reference) for reference in references}
+
+
 def _has_no_cluster(error: ConfigError) -> bool:
     """Return whether kubectl has no cluster either. It can still select a context that is not the current one."""
     return isinstance(error, NoContextError) and (str(error).endswith("it has: none") or "it has:" not in str(error))
@@ -97,7 +117,8 @@ def _read(client: Client, scope: str, name: str, *, has_claims: bool, secret_nam
         if source := existing.workload.option(option):
             existing.config = _read_data(client, namespace, source_kind, source)
     if existing.is_new:
-        existing.limited_resources = _read_limited_resources(client, scope)
+        existing.limited_resources = _read_limited_resources(client, namespace)
+        existing.limited_anywhere = None if scope else _read_limited_resources(client, "")
     return existing
 
 
@@ -111,7 +132,7 @@ def _reading(client: Client, action: str) -> Iterator[None]:
             raise _NoConnectionError(message) from None
         if error.status == 403:
             raise _UnreadableError(message) from None
-        raise CommandError(f"{message}. Try again, or add --offline if the workload is new") from None
+        raise CommandError(message + _RETRY) from None
 
 
 def _get(client: Client, root: str, namespace: str, kind: str, name: str) -> Mapping[str, Any]:

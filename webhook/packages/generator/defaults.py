@@ -10,7 +10,7 @@ changes only what the user has changed in the command, and our own fixes.
 | may exist | only the defaults that earlier releases print, too |
 
 A group that may exist gets a manifest only if there is no cluster to read, if the workload is known to be absent, or if
-it has no state. `command` refuses the other cases.
+it has no state. webhook/cli/commands/new.py refuses the other cases.
 """
 
 from __future__ import annotations

@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, Self
 
 from webhook.common.names.keys import PREFIX
 from webhook.common.objects.raw import annotations_of, mapping, sequence, string
 from webhook.common.plans.members import MEMBERS_VARIABLE
 from webhook.inject import uninject
 from webhook.inject.lifecycle import DEFAULT_GRACE_SECONDS
+from webhook.packages.generator.fields import FieldPath, Fields, split_object
 
 USER_TOML = "user.toml"
 RECOMMENDED = "new.habitat.sh/recommended"
@@ -21,13 +22,77 @@ _LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 
 
 @dataclass(frozen=True, slots=True)
-class StoredWorkload:
-    """A Deployment or a StatefulSet. All its fields are empty if `raw` is."""
+class StoredObject:
+    """A live object. All its fields are empty if `raw` is."""
 
     raw: Mapping[str, Any] = field(default_factory=dict)
+    error: str = ""
+    """Why it cannot be read."""
 
     def __bool__(self) -> bool:
         return bool(self.raw)
+
+    @property
+    def fields(self) -> Fields:
+        return split_object(self.raw)
+
+    @property
+    def last_applied(self) -> Self:
+        """The manifest of the last client-side `kubectl apply`, which lacks later patches and edits."""
+        with suppress(ValueError):
+            if isinstance(manifest := json.loads(string(annotations_of(self.raw), _LAST_APPLIED)), dict):
+                return type(self)(manifest)
+        return type(self)()
+
+    def is_applied_on_server(self, path: Sequence[str]) -> bool:
+        """Return whether a server-side apply has set a field, or a part of it.
+
+        Such an apply stores no manifest, but it loses the ownership of a field that another client changes
+        (https://kubernetes.io/docs/reference/using-api/server-side-apply/#field-management).
+        """
+        return any(_owns(owned, path) for owned in self._applied_sets())
+
+    def left_by_apply(self, printed: Fields) -> Iterator[FieldPath]:
+        """Yield the fields that a manifest lacks, and that kubectl leaves alone because no earlier one had them."""
+        applied = self.last_applied.fields
+        # A controller that applies its own label owns none of our fields.
+        ours = [owned for owned in self._applied_sets() if any(_owns(owned, path) for path in printed)]
+        for path in self.fields:
+            is_removed = (path in applied or any(_owns(owned, path) for owned in ours)) and path[-1] != _LAST_APPLIED
+            if path not in printed and not is_removed:
+                yield path
+
+    def _applied_sets(self) -> Iterator[Mapping[str, Any]]:
+        entries = sequence(mapping(self.raw, "metadata"), "managedFields")
+        return (_by_field_key(mapping(entry, "fieldsV1")) for entry in entries if entry.get("operation") == "Apply")
+
+
+def _by_field_key(owned: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Return a tree of managedFields with the keys of a `FieldPath`. That of a list item is "k:" and a JSON object."""
+
+    def key_of(key: str) -> str:
+        return "/".join(map(str, json.loads(key[2:]).values())) if key.startswith("k:") else key.removeprefix("f:")
+
+    return {key_of(key): _by_field_key(part) for key, part in owned.items()}
+
+
+def _owns(owned: Mapping[str, Any], path: Sequence[str]) -> bool:
+    for key in path:
+        if key not in owned:
+            return False
+        if not (owned := owned[key]):
+            break  # The field is atomic, so its manager owns all of its parts.
+    return True
+
+
+@dataclass(frozen=True, slots=True)
+class StoredWorkload(StoredObject):
+    """A Deployment or a StatefulSet."""
+
+    @property
+    def fields(self) -> Fields:
+        spec = {**mapping(self.raw, "spec"), "template": self.template}
+        return split_object({"metadata": self.raw.get("metadata"), "spec": spec}) if self else {}
 
     @property
     def replicas(self) -> int:
@@ -72,14 +137,6 @@ class StoredWorkload:
         """The container that `new` has printed, which has the name of the workload."""
         return _named(mapping(self.template, "spec"), "containers", string(mapping(self.raw, "metadata"), "name"))
 
-    @property
-    def last_applied(self) -> StoredWorkload:
-        """The manifest of the last client-side `kubectl apply`, which lacks later patches and edits."""
-        with suppress(ValueError):
-            if isinstance(manifest := json.loads(string(annotations_of(self.raw), _LAST_APPLIED)), dict):
-                return StoredWorkload(manifest)
-        return StoredWorkload()
-
     def option(self, name: str) -> str:
         """Return an annotation of the pod template, by its name without our prefix."""
         return string(annotations_of(self.template), PREFIX + name)
@@ -88,20 +145,6 @@ class StoredWorkload:
         """Return an annotation as a manifest has last set it, or "" if that is not known."""
         is_current = self.is_applied_on_server(("spec", "template", "metadata", "annotations", PREFIX + name))
         return self.option(name) if is_current else self.last_applied.option(name)
-
-    def is_applied_on_server(self, path: Sequence[str]) -> bool:
-        """Return whether a server-side apply has set a field, or a part of it. The path must not enter a list.
-
-        Such an apply stores no manifest, but it loses the ownership of a field that another client changes
-        (https://kubernetes.io/docs/reference/using-api/server-side-apply/#field-management).
-        """
-        for entry in sequence(mapping(self.raw, "metadata"), "managedFields"):
-            owned = mapping(entry, "fieldsV1")
-            for key in path[:-1]:
-                owned = mapping(owned, f"f:{key}")
-            if entry.get("operation") == "Apply" and f"f:{path[-1]}" in owned:
-                return True
-        return False
 
     def volume_at(self, path: str) -> Mapping[str, Any]:
         """Return the volume that the container mounts at a path, or {}."""
@@ -169,7 +212,11 @@ class Existing:
     service: Mapping[str, Any] | None = None
     """The Service with the name of the workload. It is {} if it does not exist, and None if that is not known."""
     limited_resources: frozenset[str] | None = None
-    """The resources that a LimitRange sets or limits for a new workload, or None if that is not known."""
+    """The resources that a LimitRange of `namespace` sets or limits for a new workload, or None if that is unknown."""
+    limited_anywhere: frozenset[str] | None = None
+    """The same for all namespaces, if the command has no --namespace."""
+    objects: Mapping[tuple[str, str], StoredObject] = field(default_factory=dict)
+    """The other objects of the manifest, by kind and name. `generate` reads them when it knows their names."""
 
     @property
     def is_new(self) -> bool:

@@ -1,17 +1,25 @@
-"""Convert between a Deployment or a StatefulSet and single fields, which can be compared and merged one by one."""
+"""Convert between an object of the manifest and single fields, which can be compared and merged one by one."""
 
 from __future__ import annotations
 
+from base64 import b64encode
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from webhook.common.names.keys import PREFIX
 from webhook.common.objects.image_reference import ImageReference
 from webhook.common.objects.raw import mapping, string
 
 FieldPath = tuple[str, ...]
 """The keys that lead to a field. An item of a list has the name, path, or number that identifies it as its key."""
 Fields = dict[FieldPath, Any]
+
+TEMPLATE = ("spec", "template")
+ANNOTATIONS = (*TEMPLATE, "metadata", "annotations")
+CONFIG = (*ANNOTATIONS, PREFIX + "config")
+POD = (*TEMPLATE, "spec")
+PROBE_HANDLERS = ("exec", "grpc", "httpGet", "tcpSocket")
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,12 +40,16 @@ def _name(item: Mapping[str, Any]) -> str:
     return string(item, "name")
 
 
+def _port(port: Mapping[str, Any]) -> str:
+    return f"{port.get('containerPort', port.get('port'))}/{port.get('protocol', 'TCP')}"
+
+
 _OBJECT, _NAMED_ITEMS = _Shape(), _Shape(identify=_name)
 _METADATA = _Shape({"labels": _OBJECT, "annotations": _OBJECT})
 _CONTAINER = _Shape(
     {
         "env": _NAMED_ITEMS,
-        "ports": _Shape(identify=lambda port: f"{port.get('containerPort')}/{port.get('protocol', 'TCP')}"),
+        "ports": _Shape(identify=_port),
         "volumeMounts": _Shape(identify=lambda mount: string(mount, "mountPath")),
         "readinessProbe": _OBJECT,
         "securityContext": _OBJECT,
@@ -56,12 +68,14 @@ _POD = _Shape(
 _CLAIMS = _Shape(
     identify=lambda claim: _name(mapping(claim, "metadata")), item=_Shape({"metadata": _OBJECT, "spec": _OBJECT})
 )
-_WORKLOAD = _Shape(
+_SPEC = _Shape(
     {
-        "metadata": _METADATA,
-        "spec": _Shape({"template": _Shape({"metadata": _METADATA, "spec": _POD}), "volumeClaimTemplates": _CLAIMS}),
+        "template": _Shape({"metadata": _METADATA, "spec": _POD}),
+        "volumeClaimTemplates": _CLAIMS,
+        "ports": _Shape(identify=_port, item=_OBJECT),
     }
 )
+_DOCUMENT = _Shape({"metadata": _METADATA, "spec": _SPEC, "data": _OBJECT})
 
 _CONTAINER_DEFAULTS = {
     "resources": {},
@@ -78,6 +92,8 @@ _DEFAULTS: Mapping[str, Mapping[str, Any]] = {
         "schedulerName": "default-scheduler",
         "strategy": {},
         "terminationGracePeriodSeconds": 30,
+        "sessionAffinity": "None",
+        "type": "ClusterIP",
         "updateStrategy": {},
         "volumeMode": "Filesystem",
     },
@@ -100,20 +116,31 @@ _ROLLING_UPDATE_DEFAULTS: Mapping[str, Mapping[str, Any]] = {
 }
 
 
-def split_workload(workload: Mapping[str, Any]) -> Fields:
-    """Return the fields of a workload, without those that have the API server's default."""
-    return dict(_split(_without_defaults(workload, "", ""), _WORKLOAD, ()))
+def split_object(document: Mapping[str, Any]) -> Fields:
+    """Return the fields of an object as the API server stores them, without those that have its default."""
+    stored = {key: value for key, value in document.items() if key != "stringData"}
+    if texts := mapping(document, "stringData"):
+        encoded = {key: b64encode(str(text).encode()).decode() for key, text in texts.items()}
+        stored["data"] = {**mapping(document, "data"), **encoded}
+    return dict(_split(_without_defaults(stored, "", ""), _DOCUMENT, ()))
 
 
-def join_workload(fields: Fields) -> dict[str, Any]:
-    """Return the workload that has these fields. The items of a list are in the order of their fields."""
+def field_name(path: FieldPath, container: str) -> str:
+    """Return a short name for a field, such as env.TOKEN. `container` is the one whose fields need no prefix."""
+    parents = ((*POD, "containers", container), POD, ANNOTATIONS, TEMPLATE, ("spec",), ())
+    keys = path[len(next(parent for parent in parents if path[: len(parent)] == parent)) :]
+    return keys[0] if keys[0] == "readinessProbe" else ".".join(keys[: 3 if keys[0] == "metadata" else 2])
+
+
+def join_object(fields: Fields) -> dict[str, Any]:
+    """Return the object that has these fields. The items of a list are in the order of their fields."""
     tree: dict[str, Any] = {}
     for (*parents, key), value in fields.items():
         parent = tree
         for name in parents:
             parent = parent.setdefault(name, {})
         parent[key] = value
-    return dict(_join(tree, _WORKLOAD))
+    return dict(_join(tree, _DOCUMENT))
 
 
 def _split(value: Any, shape: _Shape | None, path: FieldPath) -> Iterator[tuple[FieldPath, Any]]:
@@ -141,6 +168,8 @@ def _without_defaults(value: Any, key: str, parent_key: str) -> Any:
     defaults = _ROLLING_UPDATE_DEFAULTS.get(parent_key, {}) if key == "rollingUpdate" else _DEFAULTS.get(key, {})
     if defaults is _CONTAINER_DEFAULTS:
         defaults = {**defaults, "imagePullPolicy": _default_pull_policy(string(value, "image"))}
+    if key == "ports":
+        defaults = {**defaults, "targetPort": value.get("port")}
     parts = {name: _without_defaults(part, name, key) for name, part in value.items()}
     return {name: part for name, part in parts.items() if part is not None and part != defaults.get(name)}
 

@@ -74,6 +74,7 @@ def workload_options(
     topology: str,
     clustered: bool,
     replicas: int | None,
+    recommended: bool | None,
     **other_flags: Any,
 ) -> WorkloadOptions:
     """Validate the flags against the package, and fill in their defaults. Raises FlagError."""
@@ -103,6 +104,7 @@ def workload_options(
     count = (MAJORITY_REPLICAS if leader or clustered else 1) if replicas is None else replicas
     image = _resolve_image(description, image, repository)
     cluster = (other_flags["plan"].cluster or Cluster()) if clustered else None
+    other_flags |= {"is_recommended": bool(recommended), "declines_recommended": recommended is False}
     return WorkloadOptions(
         name, image, count, has_default_replicas=replicas is None, leader=leader, cluster=cluster, **other_flags
     )

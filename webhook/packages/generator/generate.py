@@ -2,17 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
+from typing import Any
 
+from webhook.common.manifests.nodes import read_stream, value_of
+from webhook.packages.generator.comparison import change_notes
 from webhook.packages.generator.defaults import complete
-from webhook.packages.generator.existing import Existing
+from webhook.packages.generator.existing import Existing, StoredObject
 from webhook.packages.generator.manifest import render_manifest
-from webhook.packages.generator.model import (
-    WorkloadOptions,
-)
+from webhook.packages.generator.model import WorkloadOptions
+from webhook.packages.generator.object_edits import keep_object_edits
 from webhook.packages.generator.own_edits import keep_own_edits
 from webhook.packages.images.habitat.description import Description
+
+ReadObjects = Callable[[Sequence[tuple[str, str]]], Mapping[tuple[str, str], StoredObject]]
+"""Returns live objects, given the kind and the name of each."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,20 +28,35 @@ class Manifest:
     description: Description
     workload: WorkloadOptions
     edit_notes: Sequence[str]
+    """What it keeps of the live objects, and what it changes in them."""
+
+    @property
+    def documents(self) -> list[Mapping[str, Any]]:
+        return [value_of(part.root, "the manifest") for part in read_stream(self.text, "the manifest") if part.root]
 
 
-def generate(description: Description, flags: WorkloadOptions, existing: Existing) -> Manifest:
+def generate(description: Description, flags: WorkloadOptions, existing: Existing, read: ReadObjects) -> Manifest:
     """Return the manifest. Raises CommandError if it would harm the running workload."""
-    if existing.namespace and not flags.namespace and _depends_on(existing, description, flags):
-        # kubectl then refuses to apply the manifest to another namespace, where other things may run.
-        flags = replace(flags, namespace=existing.namespace)
-    return _render(description, flags, existing)
+    if existing.namespace and not existing.is_unreadable:
+        _, *others = _render(description, flags, existing).documents
+        existing = replace(existing, objects=read([(other["kind"], other["metadata"]["name"]) for other in others]))
+    if existing.namespace and not flags.namespace:
+        portable = replace(existing, limited_resources=existing.limited_anywhere)
+        if _depends_on(portable, description, flags):
+            # kubectl then refuses to apply the manifest to another namespace, where other things may run.
+            flags = replace(flags, namespace=existing.namespace)
+        else:
+            existing = portable
+    manifest = _render(description, flags, existing)
+    changes = change_notes(manifest.documents, manifest.workload, existing)
+    return replace(manifest, edit_notes=[*manifest.edit_notes, *changes])
 
 
 def _render(description: Description, flags: WorkloadOptions, existing: Existing) -> Manifest:
     description, workload = complete(description, flags, existing)
-    text, edit_notes = keep_own_edits(render_manifest(description, workload), description, workload, existing.workload)
-    return Manifest(text, description, workload, edit_notes)
+    text, notes = keep_own_edits(render_manifest(description, workload), description, workload, existing.workload)
+    text, object_notes = keep_object_edits(text, existing)
+    return Manifest(text, description, workload, [*notes, *object_notes])
 
 
 def _depends_on(existing: Existing, description: Description, flags: WorkloadOptions) -> bool:

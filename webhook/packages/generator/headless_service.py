@@ -11,8 +11,9 @@ from collections.abc import Iterator
 
 from webhook.common.commands import command
 from webhook.common.objects.raw import annotations_of, mapping, sequence
-from webhook.packages.generator.existing import Existing
+from webhook.packages.generator.existing import Existing, StoredObject
 from webhook.packages.generator.model import WorkloadOptions
+from webhook.packages.generator.refusals import service_address_note
 from webhook.packages.images.habitat.description import Description
 
 GENERATED = "new.habitat.sh/generated"
@@ -28,26 +29,40 @@ def prints_headless_service(description: Description, flags: WorkloadOptions, ex
         return False
     if (service := existing.service) is None:
         return flags.is_recommended
-    return not service or (GENERATED in annotations_of(service) and not sequence(mapping(service, "spec"), "ports"))
+    if not service:
+        return not flags.declines_recommended
+    return GENERATED in annotations_of(service) and not sequence(mapping(service, "spec"), "ports")
 
 
 def missing_port_notes(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
     if description.ports:
         return
     name, cause = workload.name, f"{description.package} declares no port"
-    kubectl = command("kubectl -n {}", workload.namespace) if workload.namespace else command("kubectl")
-    create = command("{} create service clusterip {}", kubectl, name)
+    create = command("{} create service clusterip {}", workload.kubectl, name)
     if workload.has_headless_service:
         yield (
             f"{cause}, so its Service is headless: clients connect to {name}.{workload.namespace or 'NAMESPACE'}:PORT. "
             """To keep them from a pod that does not listen yet, add --ready-command 'netstat -ltn | grep ":PORT "'"""
         )
+        if not existing.service:
+            yield f"if you apply your own Service {name} after this one, it stays headless: add --no-recommended"
     elif existing.service:
         yield f"{cause}, so the manifest has no Service: keep your Service {name}, which gives the pods their DNS names"
+        if _is_headless_by_mistake(StoredObject(existing.service)):
+            yield service_address_note(name, workload, is_headless=True)
     elif needs_headless_service(description, workload):
+        flag = "remove --no-recommended" if workload.declines_recommended else "add --recommended"
         yield (
             f"{cause}, so the manifest has no Service, and the names of its pods do not resolve. Unless you have your "
-            f"own Service {name}, add --recommended, or run: {create} --clusterip=None"
+            f"own Service {name}, {flag}, or run: {create} --clusterip=None"
         )
     else:
         yield f"{cause}, so the manifest has no Service for clients. If it has clients, run: {create} --tcp=PORT"
+
+
+def _is_headless_by_mistake(service: StoredObject) -> bool:
+    """Return whether the user has applied an ordinary Service over a headless one."""
+    address = ("spec", "clusterIP")
+    is_applied = bool(service.last_applied) or service.is_applied_on_server(("spec",))
+    is_wanted = address in service.last_applied.fields or service.is_applied_on_server(address)
+    return service.fields.get(address) == "None" and is_applied and not is_wanted

@@ -9,6 +9,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
+from webhook.common.commands import Quoted, command
 from webhook.common.names.keys import CHECKS_REPLICATION
 from webhook.common.plans.model import UNKNOWN_PLAN, Cluster, DurableFormat, Password, Plan, Setting, Setup, Variable
 from webhook.packages.generator.setting_paths import SettingPath, Settings, nest, parse_settings, split_path
@@ -30,7 +31,7 @@ _TLS_WORDS = frozenset({"https", "ssl", "tls"})
 
 @dataclass(frozen=True, slots=True)
 class WorkloadOptions:
-    """The workload that the user's flags describe. `completion` sets the fields from `config` on."""
+    """The workload that the user's flags describe. `defaults.complete` sets the fields from `config` on."""
 
     name: str
     image: str
@@ -67,6 +68,8 @@ class WorkloadOptions:
     plan: Plan = UNKNOWN_PLAN
     is_recommended: bool = False
     """Whether the workload gets the plan's presets for new workloads. Before `complete`, this is --recommended."""
+    declines_recommended: bool = False
+    """Whether the command has --no-recommended."""
 
     config: str = ""
     """The value of habitat.sh/config."""
@@ -113,6 +116,11 @@ class WorkloadOptions:
     def database(self) -> Plan | None:
         """The plan, if its service keeps data that a leader group replicates."""
         return self.plan if self.plan.is_database else None
+
+    @property
+    def kubectl(self) -> Quoted:
+        """The start of a command for the namespace of the manifest."""
+        return command("kubectl -n {}", self.namespace) if self.namespace else command("kubectl")
 
     @property
     def has_claims(self) -> bool:

@@ -14,7 +14,7 @@ from webhook.packages.generator.existing import USER_TOML, Existing
 from webhook.packages.generator.headless_service import missing_port_notes
 from webhook.packages.generator.model import WorkloadOptions, has_unknown_port_setting
 from webhook.packages.generator.presets import preset_notes
-from webhook.packages.generator.resources import memory_notes
+from webhook.packages.generator.resources import memory_notes, request_notes
 from webhook.packages.generator.setting_notes import setting_notes
 from webhook.packages.generator.setting_paths import config_flag, flatten, split_path
 from webhook.packages.generator.supervisor import RESTART_DELAY_VERSION
@@ -39,6 +39,7 @@ def remaining_steps(
     yield from preset_notes(workload, existing)
     if is_offline and not workload.license:
         yield "the pods start only if you accept Chef's license: add --accept-license"
+    yield from request_notes(description, workload, existing)
     yield from memory_notes(description, workload, existing)
     yield from bind_notes(description, workload)
     yield from discovery_notes(description, workload, existing.workload)

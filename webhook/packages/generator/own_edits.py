@@ -5,12 +5,12 @@ has. So every field of the running workload stays, unless `_command_fields` list
 
 Such a field may differ because the user has changed a flag, or has edited the workload. If the last applied manifest
 proves an edit, and the new one would undo it in a workload that may keep data, the command stops. Otherwise, the
-command wins, and a note says so.
+command wins, and `comparison` names the change.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 
 from webhook.common.manifests.edit import edit_text, serialize_document
 from webhook.common.manifests.nodes import read_stream, value_of
@@ -20,6 +20,18 @@ from webhook.common.plans.members import MEMBERS_VARIABLE, SIZE_VARIABLE
 from webhook.common.runtime.errors import CommandError
 from webhook.common.text import list_names
 from webhook.packages.generator.existing import StoredWorkload
+from webhook.packages.generator.fields import (
+    ANNOTATIONS,
+    CONFIG,
+    POD,
+    PROBE_HANDLERS,
+    TEMPLATE,
+    FieldPath,
+    Fields,
+    field_name,
+    join_object,
+    split_object,
+)
 from webhook.packages.generator.manifest import is_printed_probe
 from webhook.packages.generator.model import WorkloadOptions, named_ports
 from webhook.packages.generator.mounts import HOOKS_FOLDER
@@ -27,17 +39,12 @@ from webhook.packages.generator.passwords import running_reference
 from webhook.packages.generator.presets import outdated_variables
 from webhook.packages.generator.settings import LAST_CONFIG_FLAGS
 from webhook.packages.generator.var_folder import has_var_mount, var_mount
-from webhook.packages.generator.workload_fields import FieldPath, Fields, join_workload, split_workload
 from webhook.packages.images.building.system import HAB_ID, SERVICE_ID
 from webhook.packages.images.habitat.description import Description
 
 _REPLICAS = ("spec", "replicas")
-_TEMPLATE = ("spec", "template")
-_ANNOTATIONS = (*_TEMPLATE, "metadata", "annotations")
-_POD = (*_TEMPLATE, "spec")
-_POD_SECURITY = (*_POD, "securityContext")
-_ROLLOUT_TRIGGERS = {(*_ANNOTATIONS, name) for name in ("kubectl.kubernetes.io/restartedAt", CONFIG_CHECKSUM)}
-_PROBE_HANDLERS = ("exec", "grpc", "httpGet", "tcpSocket")
+_POD_SECURITY = (*POD, "securityContext")
+_ROLLOUT_TRIGGERS = {(*ANNOTATIONS, name) for name in ("kubectl.kubernetes.io/restartedAt", CONFIG_CHECKSUM)}
 
 
 def keep_own_edits(
@@ -49,37 +56,21 @@ def keep_own_edits(
     part = read_stream(manifest, "the manifest")[0]
     document = value_of(part.root, "the manifest") if part.root else {}
     is_update = running.kind == document["kind"]
-    printed = split_workload(document)
-    applied = _fields(running.last_applied) if is_update else {}
+    printed = split_object(document)
+    applied = running.last_applied.fields if is_update else {}
     live = _live_fields(running, applied, is_update=is_update)
     if applied and (workload.storage or workload.leader):
         _check_patches(workload, printed, live, applied)
 
-    routine = _routine_fields(workload)
-    decided = routine | set(_command_fields(description, workload, running, printed, live))
-    differing = [path for path, value in live.items() if printed.get(path) != value]
-    kept = {path: live[path] for path in differing if not _is_below(path, decided)}
-    # kubectl leaves a field alone that neither the previous manifest nor this one has.
-    undone = [
-        path
-        for path in differing
-        if path not in kept
-        and not _is_below(path, routine)
-        and (path in printed or path in applied or not is_update or _may_be_applied_on_server(path, running))
-    ]
-    restored = [path for path in printed if path in applied and path not in live and path[0] == "spec"]
-    notes = list(_notes(workload, kept, [path for path in (*undone, *restored) if not _is_below(path, routine)]))
+    decided = set(_command_fields(description, workload, running, printed, live))
+    kept = {path: value for path, value in live.items() if printed.get(path) != value and not _is_below(path, decided)}
     if not kept:
-        return manifest, notes
+        return manifest, []
     # Another order of variables or volumes would cause a rollout.
     merged = printed | kept
-    edited = join_workload({path: merged[path] for path in live if path in merged} | merged)
-    return (edit_text(part, document, edited) or serialize_document(part, edited)) + manifest[len(part.text) :], notes
-
-
-def _fields(stored: StoredWorkload) -> Fields:
-    spec = {**mapping(stored.raw, "spec"), "template": stored.template}
-    return split_workload({"metadata": stored.raw.get("metadata"), "spec": spec}) if stored else {}
+    edited = join_object({path: merged[path] for path in live if path in merged} | merged)
+    text = edit_text(part, document, edited) or serialize_document(part, edited)
+    return text + manifest[len(part.text) :], [_kept_note(workload, kept)]
 
 
 def _live_fields(running: StoredWorkload, applied: Fields, *, is_update: bool) -> Fields:
@@ -90,39 +81,21 @@ def _live_fields(running: StoredWorkload, applied: Fields, *, is_update: bool) -
             is_applied = path in applied or running.is_applied_on_server(path)
             return path[1] in ("labels", "annotations") and is_applied and path[-1] != LAST_CONFIG_FLAGS
         # The other fields of a Deployment do not exist in a StatefulSet.
-        return path not in _ROLLOUT_TRIGGERS and (is_update or path[:2] in (_TEMPLATE, _REPLICAS))
+        return path not in _ROLLOUT_TRIGGERS and (is_update or path[:2] in (TEMPLATE, _REPLICAS))
 
-    return {path: value for path, value in _fields(running).items() if belongs(path)}
+    return {path: value for path, value in running.fields.items() if belongs(path)}
 
 
 def _option(name: str) -> FieldPath:
-    return (*_ANNOTATIONS, PREFIX + name)
+    return (*ANNOTATIONS, PREFIX + name)
 
 
 def _container(workload: WorkloadOptions) -> FieldPath:
-    return (*_POD, "containers", workload.name)
+    return (*POD, "containers", workload.name)
 
 
 def _is_below(path: FieldPath, parents: set[FieldPath]) -> bool:
     return any(path[:length] in parents for length in range(1, len(path) + 1))
-
-
-def _may_be_applied_on_server(path: FieldPath, running: StoredWorkload) -> bool:
-    return running.is_applied_on_server(path[: len(_POD) + 1] if path[: len(_POD)] == _POD else path)
-
-
-def _routine_fields(workload: WorkloadOptions) -> set[FieldPath]:
-    """Return the fields that the command decides without a note of this module."""
-    fields = {
-        (*_container(workload), "image"),
-        (*_POD, "initContainers", "remove-lost-found"),
-        (*_POD, "initContainers", "wait-for-dns"),
-        _option("config"),  # `settings` merges it, and `setting_notes` names the changes.
-        ("spec", "volumeClaimTemplates", "data", "spec", "resources"),  # The API server refuses another size.
-    }
-    if workload.setup.hooks and not workload.own_hooks_volume:
-        fields |= {(*_POD, "volumes", "hooks"), (*_container(workload), "volumeMounts", HOOKS_FOLDER)}
-    return fields
 
 
 def _command_fields(
@@ -130,13 +103,17 @@ def _command_fields(
 ) -> Iterator[FieldPath]:
     """Yield the fields that follow a flag or the package, so that the running workload may have an outdated value."""
     container = _container(workload)
-    yield _REPLICAS
+    yield from (_REPLICAS, (*container, "image"), CONFIG)  # `settings` has merged the configuration.
+    yield from ((*POD, "initContainers", name) for name in ("remove-lost-found", "wait-for-dns"))
+    yield ("spec", "volumeClaimTemplates", "data", "spec", "resources")
+    if workload.setup.hooks and not workload.own_hooks_volume:
+        yield from ((*POD, "volumes", "hooks"), (*container, "volumeMounts", HOOKS_FOLDER))
     if workload.cluster:
         yield from ((*container, "env", name) for name in (SIZE_VARIABLE, MEMBERS_VARIABLE))
     yield from ((*container, "env", name) for name in outdated_variables(workload, running))
     yield from map(_option, ("service", "group", "topology", "bind", "config-secret"))
     yield from (path for path in (_option("package"), _option("data-volume")) if path in printed)
-    architecture = (*_POD, "nodeSelector", "kubernetes.io/arch")
+    architecture = (*POD, "nodeSelector", "kubernetes.io/arch")
     if architecture in printed or live.get(architecture) == "arm64":
         yield architecture
     if description.ports:  # A pod is never Ready while it declares a port that the service no longer opens.
@@ -147,7 +124,7 @@ def _command_fields(
     if workload.ready_command and "readinessProbe" not in running.container:
         yield _option("ready-port")
     if workload.ready_command:
-        yield from ((*container, "readinessProbe", handler) for handler in _PROBE_HANDLERS)
+        yield from ((*container, "readinessProbe", handler) for handler in PROBE_HANDLERS)
     elif is_printed_probe(mapping(running.container, "readinessProbe")):
         yield (*container, "readinessProbe")
     if has_var_mount(description, running):
@@ -162,7 +139,7 @@ def _command_fields(
     if workload.leader != running.is_leader_group or (
         workload.leader and running.kind == "Deployment" and workload.storage
     ):
-        yield from ((*_POD, "topologySpreadConstraints"), (*_POD, "affinity", "podAntiAffinity"))
+        yield from ((*POD, "topologySpreadConstraints"), (*POD, "affinity", "podAntiAffinity"))
 
 
 def _password_fields(workload: WorkloadOptions, running: StoredWorkload) -> Iterator[FieldPath]:
@@ -174,7 +151,7 @@ def _password_fields(workload: WorkloadOptions, running: StoredWorkload) -> Iter
             yield (*_container(workload), "env", password.variable)
         if password.folder and password not in workload.password_volumes:
             yield (*_container(workload), "volumeMounts", password.folder)
-            yield (*_POD, "volumes", running.volume_at(password.folder).get("name", "passwords"))
+            yield (*POD, "volumes", running.volume_at(password.folder).get("name", "passwords"))
 
 
 def _changes_restricted(workload: WorkloadOptions, live: Fields) -> bool:
@@ -198,27 +175,14 @@ def _check_patches(workload: WorkloadOptions, printed: Fields, live: Fields, app
         is_from_plan = path == probe and path in live and workload.ready_command == workload.setup.ready_command
         if is_patched and (printed[path] == applied.get(path) or is_from_plan):
             raise CommandError(
-                f"the manifest would undo a change of {_name(path, workload)} that was made to {workload.name} in the "
-                f"cluster. To keep it, make {flag} match the running workload. Otherwise, undo it with `kubectl edit`"
+                f"the manifest would undo a change of {field_name(path, workload.name)} that was made to "
+                f"{workload.name} in the cluster. To keep it, make {flag} match the running workload. Otherwise, undo "
+                "it with `kubectl edit`"
             )
 
 
-def _notes(workload: WorkloadOptions, kept: Fields, changed: Iterable[FieldPath]) -> Iterator[str]:
-    def names(paths: Iterable[FieldPath]) -> str:
-        return list_names(list(dict.fromkeys(_name(path, workload) for path in paths)))
-
-    if kept:
-        has_values = any("env" in path and "value" in value for path, value in kept.items() if isinstance(value, dict))
-        advice = ". Check its variables for passwords before you put it into Git" if has_values else ""
-        yield f"the manifest keeps {names(kept)} of the running workload; use `kubectl edit` to change that{advice}"
-    if listed := names(changed):
-        yield f"the manifest changes {listed} of the running workload, to follow the command and the package"
-
-
-def _name(path: FieldPath, workload: WorkloadOptions) -> str:
-    """Return a short name for a field, such as env.TOKEN."""
-    parent = next(
-        p for p in (_container(workload), _POD, _ANNOTATIONS, _TEMPLATE, ("spec",), ()) if path[: len(p)] == p
-    )
-    keys = path[len(parent) :]
-    return keys[0] if keys[0] == "readinessProbe" else ".".join(keys[: 3 if keys[0] == "metadata" else 2])
+def _kept_note(workload: WorkloadOptions, kept: Fields) -> str:
+    names = list_names(list(dict.fromkeys(field_name(path, workload.name) for path in kept)))
+    has_values = any("env" in path and "value" in value for path, value in kept.items() if isinstance(value, dict))
+    advice = ". Check its variables for passwords before you put it into Git" if has_values else ""
+    return f"the manifest keeps {names} of the running workload; use `kubectl edit` to change that{advice}"

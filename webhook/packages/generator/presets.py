@@ -27,7 +27,7 @@ _PLACEHOLDER = re.compile(r"\{\{([\w.-]+)\}\}")
 
 def with_presets(workload: WorkloadOptions, existing: Existing) -> WorkloadOptions:
     presets = _fitting_presets(workload, existing.workload)
-    is_harmless = existing.is_new and not _may_split_group(presets, workload)
+    is_harmless = existing.is_new and not (workload.declines_recommended or _may_split_group(presets, workload))
     is_wanted = workload.is_recommended or is_harmless or existing.workload.has_recommended
     setup = combine(preset for preset in presets if is_wanted or not preset.for_new)
     settings = [_with_extra_lines(setting, workload, existing) for setting in setup.settings]
@@ -103,8 +103,10 @@ def preset_notes(workload: WorkloadOptions, existing: Existing) -> Iterator[str]
     """Name the presets that the manifest lacks, because the workload runs or may run."""
     presets = _fitting_presets(workload, existing.workload)
     withheld = [preset.for_new for preset in presets if preset.for_new]
-    if withheld and not workload.is_recommended:
-        link = f"{DOCS_URL}/clustered-services.md#recommended-settings"
+    link = f"{DOCS_URL}/clustered-services.md#recommended-settings"
+    if workload.declines_recommended and workload.is_recommended:
+        yield f"{workload.name} has the recommended settings, and keeps them despite --no-recommended ({link})"
+    elif withheld and not (workload.is_recommended or workload.declines_recommended):
         step = "to adopt that" if existing.workload else f"if {workload.name} is new, or has had that"
         if _may_split_group(presets, workload):
             step = f"if {workload.name} is the only workload of its group"

@@ -39,6 +39,18 @@ def choose_resources(description: Description, workload: WorkloadOptions, existi
     return {"requests": requests} if requests else {}
 
 
+def request_notes(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
+    """Name the requests that the manifest lacks only because it could be applied to any namespace."""
+    if (limited := existing.limited_resources) is None:
+        return
+    requests = mapping(workload.resources, "requests")
+    if omitted := [name for name in plan_requests(description, workload) if name not in {*limited, *requests}]:
+        yield (
+            f"the manifest requests no {' or '.join(omitted)}, because it names no namespace, and a LimitRange of "
+            f"another one may refuse that: add --namespace {existing.namespace}"
+        )
+
+
 def memory_notes(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
     memory = _memory_for_heap(description, workload)
     resources = workload.resources or mapping(existing.workload.container, "resources")

@@ -31,13 +31,6 @@ def setting_notes(description: Description, workload: WorkloadOptions, existing:
             "annotation habitat.sh/config, or give --config a new value"
         )
     own, flags = workload.own_settings, parse_settings(workload.config_flags)
-    before = parse_settings(existing.workload.option("config"))
-    if not workload.has_unknown_settings:
-        before |= parse_settings(existing.config.values.get(USER_TOML, ""))
-    if removed := [toml_key(path) for path in before if path not in own]:
-        yield f"the manifest removes {list_names(removed)} from the configuration of the running workload"
-    if changed := [toml_key(path) for path, value in before.items() if own.get(path, value) != value]:
-        yield f"the manifest changes {list_names(changed)} in the configuration of the running workload"
     in_file = parse_settings(workload.user_toml)
     source = workload.config_secret or workload.config_map
     for origin, settings in (("--config", flags), ("habitat.sh/config-from-env", workload.env_settings)):

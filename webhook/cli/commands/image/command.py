@@ -25,7 +25,7 @@ from webhook.cli.options.packages import (
 )
 from webhook.cli.output.progress import progress
 from webhook.common.objects.image_reference import ImageReference, is_registry
-from webhook.common.runtime.terminal import echo, note
+from webhook.common.runtime.terminal import echo, note, warn
 from webhook.common.text import PROGRAM, escape_controls, list_names, pluralize, quote_value
 from webhook.inject.annotations.kinds import CHANNEL
 from webhook.packages.images.building.build import BuildOptions, build_image, release_tag
@@ -187,8 +187,7 @@ def _image_name_for(destination: str, repository: str, ident: Ident) -> str:
 
 def _report_supervisor(selection: SupervisorSelection) -> None:
     echo(escape_controls(selection.summary), err=True)
-    for warning in selection.warnings:
-        echo(f"{click.style('warning:', fg='yellow')} {escape_controls(warning)}", err=True)
+    warn(*selection.warnings)
     if selection.warnings:
         other_version = selection.choice.supervisor.other.version
         note(f"if the package was written for Supervisor {other_version}, add --supervisor {other_version}")

@@ -1,0 +1,152 @@
+"""Compare the finished manifest with the live objects, and name everything that `kubectl apply` would change.
+
+No other module reports a change, so none has to remember to. A note shows values only for the fields that cannot hold a
+secret: an image, the number of replicas, and the spec of a Service or a PodDisruptionBudget.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from typing import Any
+
+from webhook.common.commands import command
+from webhook.common.objects.image_reference import ImageReference, release_number
+from webhook.common.objects.raw import string
+from webhook.packages.generator.existing import USER_TOML, Existing, StoredObject
+from webhook.packages.generator.fields import CONFIG, POD, TEMPLATE, FieldPath, Fields, field_name, split_object
+from webhook.packages.generator.model import WorkloadOptions
+from webhook.packages.generator.refusals import refusal_notes
+from webhook.packages.generator.setting_paths import parse_settings, toml_key
+from webhook.packages.generator.settings import LAST_CONFIG_FLAGS
+from webhook.packages.images.habitat.description import Description
+from webhook.packages.images.habitat.release import release_sort_key
+
+_WORKLOAD = "the running workload"
+_PUBLIC_SPECS = ("Service", "PodDisruptionBudget")
+_CONTENT = (("metadata", "labels"), ("metadata", "annotations"), ("spec",), ("data",))
+_PODS = (TEMPLATE, ("spec", "replicas"))
+_IGNORED = {
+    ("metadata", "annotations", LAST_CONFIG_FLAGS),
+    ("spec", "volumeClaimTemplates", "data", "spec", "resources"),  # `notes` has the steps for another size.
+    ("spec", "clusterIP"),  # The API server keeps a Service's address.
+    ("spec", "clusterIPs"),
+}
+
+
+def downgrade_warnings(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
+    """Warn if the manifest has an older release than the running image, as far as their tags show that."""
+    running = string(existing.workload.container, "image")
+    before, after = ImageReference.parse(running).tag, ImageReference.parse(workload.image).tag
+    if not _names_version(after):
+        after = description.release.tag
+    if running == workload.image or not _names_version(before):
+        return
+    # A tag such as 13.20 has no release number, so only the versions can be compared.
+    has_numbers = release_number(before) and release_number(after)
+    old, new = (release_sort_key(tag if has_numbers else f"{_version(tag)}-") for tag in (before, after))
+    if new < old:
+        yield (
+            f"the manifest takes {workload.name} back from {before} to the older {after}, which may not read the data "
+            f"of the newer one. To keep the running release, use {command('--image {}', running)} in place of your "
+            "--image and --repository"
+        )
+
+
+def _names_version(tag: str) -> bool:
+    """Return whether a tag is a release or a version. A single number may be that of a build."""
+    return bool(release_number(tag) or re.fullmatch(r"v?[0-9]{1,9}(\.[0-9]{1,9})+", tag))
+
+
+def _version(tag: str) -> str:
+    return tag.rpartition("-")[0] if release_number(tag) else tag
+
+
+def change_notes(documents: Sequence[Mapping[str, Any]], workload: WorkloadOptions, existing: Existing) -> list[str]:
+    """Return the notes for all documents of a manifest, of which the first is the workload."""
+    notes = list(_workload_notes(documents[0], workload, existing)) if existing.workload else []
+    created, unread = [], {}
+    for document in documents[1:]:
+        kind, name = document["kind"], document["metadata"]["name"]
+        live = existing.objects.get((kind, name))
+        if live:
+            notes += _object_notes(document, live, f"{kind} {name}", workload)
+        elif live is not None and live.error:
+            unread[f"{kind} {name}"] = live.error
+        elif live is not None:
+            created.append(f"{kind} {name}")
+    if created and existing.workload:
+        notes.append(f"the manifest adds {', '.join(created)} beside {_WORKLOAD}")
+    if unread and existing.workload:
+        reason = next(iter(unread.values()))
+        notes.append(f"the manifest may undo your edits of {', '.join(unread)}, which could not be read: {reason}")
+    return notes
+
+
+def _workload_notes(document: Mapping[str, Any], workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
+    running = existing.workload
+    before = parse_settings(running.option("config"))
+    if not workload.has_unknown_settings:
+        before |= parse_settings(existing.config.values.get(USER_TOML, ""))
+    after = workload.own_settings
+    before = workload.env_settings | before  # `own_edits` keeps the variables.
+    differing = [path for path in before | after if before.get(path) != after.get(path)]
+    yield from _describe(differing, before, after, toml_key, f"the configuration of {_WORKLOAD}")
+    # The annotation is named only if no setting explains its change, as for an edited comment.
+    yield from _object_notes(document, running, _WORKLOAD, workload, ignored={CONFIG} if differing else set())
+
+
+def _object_notes(
+    document: Mapping[str, Any],
+    stored: StoredObject,
+    subject: str,
+    workload: WorkloadOptions,
+    ignored: Iterable[FieldPath] = (),
+) -> Iterator[str]:
+    printed, live = _below(split_object(document), _CONTENT), _below(stored.fields, _CONTENT)
+    if string(stored.raw, "kind") == document["kind"]:
+        remaining = {path: live[path] for path in stored.left_by_apply(printed) if path in live}
+    else:  # The pods move to another workload, which inherits nothing.
+        printed, live, remaining = _below(printed, _PODS), _below(live, _PODS), {}
+    result, skipped = remaining | printed, {*_IGNORED, *ignored}
+    differing = [path for path in live | result if live.get(path) != result.get(path) and path not in skipped]
+    public = {("spec", "replicas"), (*POD, "containers", workload.name, "image")}
+
+    def values(path: FieldPath) -> str:
+        is_public = path in public or (path[0] == "spec" and document["kind"] in _PUBLIC_SPECS)
+        is_shown = is_public and path in live and path in result
+        return f" (from {_text(live[path])} to {_text(result[path])})" if is_shown else ""
+
+    yield from refusal_notes(printed, remaining, stored.raw, subject, workload)
+    yield from _describe(differing, live, result, lambda path: field_name(path, workload.name), subject, values)
+
+
+def _below(fields: Fields, parents: Sequence[FieldPath]) -> Fields:
+    return {path: value for path, value in fields.items() if any(path[: len(parent)] == parent for parent in parents)}
+
+
+def _describe(
+    differing: Iterable[FieldPath],
+    before: Fields,
+    after: Fields,
+    name_of: Callable[[FieldPath], str],
+    subject: str,
+    values: Callable[[FieldPath], str] = lambda _path: "",
+) -> Iterator[str]:
+    """Yield up to three notes. Several fields can share a name, such as those of a probe. No list is shortened."""
+    names_before, names_after = set(map(name_of, before)), set(map(name_of, after))
+    details: dict[str, str] = {}
+    for path in differing:
+        details[name_of(path)] = details.get(name_of(path), "") + values(path)
+    for verb, preposition, names in (
+        ("changes", "in", names_before & names_after),
+        ("removes", "from", names_before - names_after),
+        ("adds", "to", names_after - names_before),
+    ):
+        if listed := [name + detail for name, detail in details.items() if name in names]:
+            yield f"the manifest {verb} {', '.join(listed)} {preposition} {subject}"
+
+
+def _text(value: Any) -> str:
+    return value if isinstance(value, str) else json.dumps(value)
