@@ -9,6 +9,7 @@ import tempfile
 from pathlib import Path
 
 from testbed import ROOT
+from testbed.compatibility import empty_namespace
 from testbed.compatibility.behavior import runner_for
 from testbed.compatibility.facts import FACTS_FILE, RELEASES, VALUES_FILE, chart_values, collect_facts
 from testbed.compatibility.pruning import prune
@@ -34,6 +35,7 @@ def record(release: str, cluster: Cluster) -> Path:
             behavior = runner.record()
         folder.mkdir(exist_ok=True)
         write_workloads(printed_workloads(tree), folder)
+        empty_namespace.write(empty_namespace.printed(tree), folder)
     behavior.write(folder)
     write_pods(pods, folder)
     (folder / FACTS_FILE).write_text("".join(f"{fact}\n" for fact in sorted(facts | setup_facts)))
