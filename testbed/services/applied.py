@@ -186,7 +186,9 @@ def _count_pods_that_act(run: Run, case: Case) -> None:
 
 def _timing(run: Run, case: Case) -> None:
     """Count the new pods that end with the value. `status` must name the others, and its advice must cure them."""
-    holder = _start(run, case._replace(package=GREETER, replicas=1), "holder")
+    # A running pod of some packages would never serve the value.
+    package = case.package if case.package == SLOW_GREETERS["template"] else GREETER
+    holder = _start(run, case._replace(package=package, replicas=1), "holder")
     _apply(holder, case)
     workload = _start(run, case._replace(replicas=0))
     result, count, with_value, named = Result(run.scenario.name), 0, 0, 0
@@ -206,7 +208,8 @@ def _timing(run: Run, case: Case) -> None:
         workload.annotations["habitat.sh/wait-for-ring"], workload.spec["replicas"] = "true", _PODS_AT_ONCE
         workload.apply()
         until("the rollout", workload.rolled_out, poll=2)
-        is_cured = all(map(_has_value, workload.pods())) and not _named_by_status(run)
+        pods, unsure = workload.pods(), _named_by_status(run)
+        is_cured = all(_has_value(pod) and pod.name not in unsure for pod in pods)
         result.require(is_cured, "wait-for-ring has not cured the pods")
     result.note = f"of {count} pods, {with_value} have the value, and status names {named}"
     run.record(result)

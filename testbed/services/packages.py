@@ -56,10 +56,11 @@ COPYING_GREETER = f"acme/greeter/1.3.0/{RELEASE}"
 """Its `init` hook copies the configuration, and takes three seconds. It has a `file-updated` hook."""
 SLOW_GREETERS = {
     hooks: f"acme/greeter/2.{n}.0/{RELEASE}"
-    for n, hooks in enumerate(("plain", "copies", "reconfigure", "copies-reconfigure", "copies-twice"))
+    for n, hooks in enumerate(("plain", "copies", "reconfigure", "copies-reconfigure", "copies-twice", "template"))
 }
 """Their `init` hook takes twelve seconds, and may copy the configuration. The `reconfigure` hook of `copies-twice`
-copies it again and reloads it. Those of the others cannot reload the greeting."""
+copies it again and reloads it. Those of the others cannot reload the greeting. `template` copies the configuration, has
+such a hook, and has the greeting in the template of `init`."""
 REPORT = f"acme/report/1.0.0/{RELEASE}"
 """It binds to PostgreSQL with a password, and runs a query for each request to REPORT_PATH."""
 REPORT_PATH = "/cgi-bin/query"
@@ -131,6 +132,7 @@ sleep 3
 """,
     "hooks/file-updated": "#!/bin/sh\necho file-updated has run\n",
 }
+_COPY_CONFIG = "cp {{pkg.svc_config_path}}/haproxy.conf {{pkg.svc_var_path}}\n"
 _GREETER_RECONFIGURE = "#!/bin/sh\nkill -USR2 $(cat {{pkg.svc_pid_file}})\n"
 
 _REPORT_QUERY = """\
@@ -253,10 +255,11 @@ def _build(folder: Path, programs: Mapping[str, Path], version: str) -> None:
         origins, RECONFIGURING_GREETER, HTTP_PORT, f"{run} -W", greeter | {"hooks/reconfigure": _GREETER_RECONFIGURE}
     )
     for name, ident in SLOW_GREETERS.items():
-        copy = "cp {{pkg.svc_config_path}}/haproxy.conf {{pkg.svc_var_path}}\n" if "copies" in name else ""
-        hooks = {"hooks/init": f"#!/bin/sh\n{copy}sleep 12\n"}
+        copy = "" if name in ("plain", "reconfigure") else _COPY_CONFIG
+        greeting = "echo '{{cfg.greeting}}'\n" if name == "template" else ""
+        hooks = {"hooks/init": f"#!/bin/sh\n{greeting}{copy}sleep 12\n"}
         command = run.replace("config_path", "var_path") if copy else run
-        if "reconfigure" in name:
+        if "reconfigure" in name or greeting:
             hooks["hooks/reconfigure"] = "#!/bin/sh\n"
         elif name == "copies-twice":
             hooks["hooks/reconfigure"], command = _GREETER_RECONFIGURE.replace("kill", f"{copy}kill"), f"{command} -W"

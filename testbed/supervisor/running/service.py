@@ -42,6 +42,8 @@ class Package:
     """The package's optional hooks. Without `reconfigure`, a new leader or configuration restarts the service."""
     init_steps: int = 0
     """The further steps of the Supervisor that pass while the `init` hook runs."""
+    has_config_in_init: bool = False
+    """Whether the template of the `init` hook has the configuration, so that a change restarts the service."""
     fences: bool = False
     """Whether the leader refuses writes while an election is open.
 
@@ -216,7 +218,9 @@ class Service:
         self._log_settings()
 
     def _reconfigure(self, leader: str | None, config: str) -> None:
-        if "reconfigure" in self.package.hooks:
+        if self.package.has_config_in_init and config != self.config:
+            self._restart("init_hook_updated", 0)
+        elif "reconfigure" in self.package.hooks:
             self.leader, self.config = leader, config
             self._log("O", "simulated service: reloaded its configuration")
             self._log_settings()

@@ -47,6 +47,22 @@ def test_value_precedes_the_start_if_no_restart_would_follow_it():
     assert VALUE in new.service.config
 
 
+def test_value_follows_the_start_if_it_has_restarted_another_member_in_spite_of_its_hook():
+    package = Package(hooks=frozenset({"init", "reconfigure"}), init_steps=12, has_config_in_init=True)
+    application = ring(OLD, entries=(), size=1, package=package)
+    application.lab.listening[application.providers()[0]].receive_applied(CONFIG)
+    application.run(60)
+    new = start(application, package=package)
+    assert application.seconds_until(lambda: VALUE in new.config_at_init) < 20
+
+
+def test_value_does_not_precede_the_file_that_it_may_name():
+    application = ring(OLD, size=1)
+    new = start(application, package=replace(SLOW_INIT, hooks=SLOW_INIT.hooks | {"reconfigure"}, init_steps=12))
+    assert application.seconds_until(lambda: VALUE in new.service.config) < 20
+    assert (new.applied_census.files, new.file_updates) == ({"page": FILE.content}, 1)
+
+
 @pytest.mark.parametrize("former_members", [0, OLD])
 @pytest.mark.parametrize("hooks", [(), ("init",), ("reconfigure",), ("init", "reconfigure")])
 @pytest.mark.parametrize("waits", [False, True])

@@ -30,7 +30,7 @@ from webhook.rings.newcomers.postponed import PostponedCopies
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.observation.registry import SupervisorRegistry
 from webhook.rings.observation.supervisors import LiveSupervisor, Observation
-from webhook.rings.rounds.gaps import Delays, may_run_without_values, would_be_missed
+from webhook.rings.rounds.gaps import Delays, LateGroups, may_run_without_values, would_be_missed
 from webhook.rings.rounds.sender import MessageSender, Postpone, is_result, never
 
 
@@ -60,7 +60,7 @@ class Deliveries:
         self._registry, self.applied = registry, AppliedCopier(registry)
         self._binds, self._members = binds, MemberCopier(registry)
         self._sender, self._new_sender = new_sender(), new_sender
-        self._postponed, self._delays = PostponedCopies(), Delays()
+        self._postponed, self._delays, self._late_groups = PostponedCopies(), Delays(), LateGroups()
         self._member_ids: Collection[str] = ()
 
     def forget(self) -> None:
@@ -71,6 +71,7 @@ class Deliveries:
         """Serve the members that one of these messages lets start, unless that would delay a change of leader."""
         delivered = Delivered()
         self.applied.update(members.supervisors, now)
+        self._late_groups.update(members.supervisors, self.applied.summaries)
         self._postponed.retain({pod.uid for pod in members.pods if pod.live})
         self._delays.expire(now)
         self._member_ids = {member.member_id for member in members.supervisors}
@@ -108,7 +109,8 @@ class Deliveries:
         groups = {summary.group for summary in self.applied.summaries if summary.has_values}
         unsure = [s for s in members.supervisors if s.pod.service_group in groups and may_run_without_values(s)]
         if not hurried:  # The routine checks would take minutes to notice the restarts in a large group.
-            self._registry.refresh([s.pod for s in unsure if s.service and not s.service.has_reconfigure_hook], now)
+            with_init = ((s.pod, s.service) for s in unsure if s.service and s.service.has_init_hook)
+            self._registry.refresh([pod for pod, service in with_init if not service.has_restarted_for_change], now)
         return [member.pod for member in unsure]
 
     def _copy_applied(
@@ -147,7 +149,7 @@ class Deliveries:
 
     def _must_wait(self, message: Message, identity: SupervisorIdentity, now: float) -> bool:
         uid = message.recipient.pod.uid
-        if would_be_missed(message, identity):
+        if would_be_missed(message, identity, self._late_groups):
             return self._delays.may_continue(uid, now)
         if identity.process and identity.process.pid:
             self._delays.end(uid)
