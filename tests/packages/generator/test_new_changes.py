@@ -15,6 +15,8 @@ REPOSITORY = "mirror.example.com/core/postgresql13"
         (":13.20-20200101000000", True),
         (":13.18-20270101000000", True),
         (":13.20", True),
+        (":13.20-alpine", True),
+        (":13.20-20270101000000-arm64", True),
         (f":13.20-20270101000000@sha256:{'0' * 64}", True),
         (":13.18-20261102120000", False),
         (":13.9-20270101000000", False),
@@ -35,11 +37,45 @@ def test_other_image_is_named_and_an_older_release_gets_the_first_line(tag, is_n
     assert (kept.container["image"], "warning" in kept.notes) == (REPOSITORY + tag, False)
 
 
+@pytest.mark.parametrize("tag", ["2.4.0-rc1", "2.3", "3", "latest", "git-abc1234"])
+def test_own_tag_that_may_be_newer_gets_no_warning(tag, new, api):
+    new(*WEB, "--image=registry.example.com/web:2.3.1").apply(api)
+    assert "warning" not in new(*WEB, f"--image=registry.example.com/web:{tag}").notes
+
+
+@pytest.mark.parametrize("name", ["ports", "image", "env", "spec", "name"])
+def test_workload_may_have_the_name_of_a_field(name, new, api):
+    line = (*WEB, f"--name={name}", "--image=registry.example.com/name/web:1")
+    first = new(*line).apply(api)
+    assert new(*line).text == first.text
+
+
+def test_edit_stays_only_while_it_fits_the_command(new, api):
+    first = new(*WEB, "--topology=leader", "--replicas=5")
+    service, budget = first.documents[1]["spec"], first.objects["PodDisruptionBudget"]["spec"]
+    service["selector"] |= {"habitat.sh/leader": "true", "track": "green"}
+    service["clusterIP"], budget["minAvailable"] = "None", budget.pop("maxUnavailable") + 3
+    first.apply(api)
+    same = new(*WEB, "--topology=leader", "--replicas=5")
+    assert ([document["spec"] for document in same.documents[1::3]], "delete" in same.notes) == (
+        [service, budget],
+        False,
+    )
+    assert "minAvailable" not in new(*WEB, "--topology=leader", "--replicas=3").text
+    assert new(*WEB).documents[1]["spec"]["selector"] == {"app": "web", "track": "green"}
+
+
+def test_minimum_that_kubectl_would_leave_in_the_budget_of_a_smaller_group_is_named(new, api):
+    budget = new(*REDIS, "--replicas=5").apply(api).objects["PodDisruptionBudget"]["spec"]
+    budget["minAvailable"] = budget.pop("maxUnavailable") + 3
+    assert "has minAvailable: first replace that" in new(*REDIS, "--replicas=3").notes
+
+
 def test_each_of_many_settings_is_named_without_its_value(new, api):
     names = [f"setting{number}" for number in range(30)]
     new(*WEB, *(f'--config={name} = "hunter2"' for name in names)).apply(api)
     notes = new(*WEB, *(f'--config={name} = "hunter3"' for name in names)).notes
-    assert (f"changes {', '.join(names)} in the configuration" in notes, "hunter" in notes) == (True, False)
+    assert (f"changes {', '.join(names)} in the settings" in notes, "hunter" in notes) == (True, False)
 
 
 @pytest.mark.parametrize(

@@ -23,8 +23,8 @@ from webhook.diagnosis.cluster.preflight import preflight_warnings
 from webhook.inject.annotations.kinds import BIND, GROUP, OBJECT
 from webhook.inject.decide import INJECTION_LABEL
 from webhook.packages.generator.clustered import DEFAULT_STORAGE
-from webhook.packages.generator.comparison import downgrade_warnings
 from webhook.packages.generator.defaults import with_hooks_of
+from webhook.packages.generator.downgrades import downgrade_warnings
 from webhook.packages.generator.existing import Existing
 from webhook.packages.generator.flags import (
     FlagError,
@@ -165,9 +165,9 @@ Exit status:
 @click.option(
     "--recommended/--no-recommended",
     default=None,
-    help="Whether to add the settings that could disturb a running workload, such as compaction or a login, and the "
-    "headless Service of a StatefulSet without a port. A workload that has them keeps them.  [default: the settings if "
-    "the workload is known to be new; the Service if its name is known to be free]",
+    help="Whether to add the settings that could disturb a running workload, such as compaction or a login. This also "
+    "covers the headless Service of a StatefulSet without a port. --no-recommended removes nothing from a running "
+    "workload.  [default: add the settings to a new workload, and add the Service if no Service has its name]",
 )
 @click.option("--package-hooks", is_flag=True, help="Keep the package's own hooks in a PostgreSQL leader group.")
 @click.option("--restricted", is_flag=True, help="Run without root, as the Pod Security Standard restricted requires.")
@@ -227,7 +227,7 @@ def new(*, defaults: bool, force: bool, offline: bool, **values: Any) -> None:
     manifest = generate(description, workload, existing, partial(read_objects, kubeconfig, context, existing.namespace))
     description, workload, text = manifest.description, manifest.workload, manifest.text
     echo_data(text, nl=False)
-    warn(*downgrade_warnings(description, workload, existing))
+    warn(*downgrade_warnings(workload, existing.workload))
     note(*package_notes)
     try:
         cluster_notes = () if offline else tuple(preflight_warnings(text, workload.namespace, kubeconfig, context))

@@ -7,21 +7,25 @@ secret: an image, the number of replicas, and the spec of a Service or a PodDisr
 from __future__ import annotations
 
 import json
-import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
-from webhook.common.commands import command
-from webhook.common.objects.image_reference import ImageReference, release_number
 from webhook.common.objects.raw import string
 from webhook.packages.generator.existing import USER_TOML, Existing, StoredObject
-from webhook.packages.generator.fields import CONFIG, POD, TEMPLATE, FieldPath, Fields, field_name, split_object
+from webhook.packages.generator.fields import (
+    CLUSTER_IP,
+    CONFIG,
+    POD,
+    TEMPLATE,
+    FieldPath,
+    Fields,
+    field_name,
+    split_object,
+)
 from webhook.packages.generator.model import WorkloadOptions
 from webhook.packages.generator.refusals import refusal_notes
 from webhook.packages.generator.setting_paths import parse_settings, toml_key
 from webhook.packages.generator.settings import LAST_CONFIG_FLAGS
-from webhook.packages.images.habitat.description import Description
-from webhook.packages.images.habitat.release import release_sort_key
 
 _WORKLOAD = "the running workload"
 _PUBLIC_SPECS = ("Service", "PodDisruptionBudget")
@@ -30,37 +34,9 @@ _PODS = (TEMPLATE, ("spec", "replicas"))
 _IGNORED = {
     ("metadata", "annotations", LAST_CONFIG_FLAGS),
     ("spec", "volumeClaimTemplates", "data", "spec", "resources"),  # `notes` has the steps for another size.
-    ("spec", "clusterIP"),  # The API server keeps a Service's address.
+    CLUSTER_IP,  # The API server keeps a Service's address.
     ("spec", "clusterIPs"),
 }
-
-
-def downgrade_warnings(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
-    """Warn if the manifest has an older release than the running image, as far as their tags show that."""
-    running = string(existing.workload.container, "image")
-    before, after = ImageReference.parse(running).tag, ImageReference.parse(workload.image).tag
-    if not _names_version(after):
-        after = description.release.tag
-    if running == workload.image or not _names_version(before):
-        return
-    # A tag such as 13.20 has no release number, so only the versions can be compared.
-    has_numbers = release_number(before) and release_number(after)
-    old, new = (release_sort_key(tag if has_numbers else f"{_version(tag)}-") for tag in (before, after))
-    if new < old:
-        yield (
-            f"the manifest takes {workload.name} back from {before} to the older {after}, which may not read the data "
-            f"of the newer one. To keep the running release, use {command('--image {}', running)} in place of your "
-            "--image and --repository"
-        )
-
-
-def _names_version(tag: str) -> bool:
-    """Return whether a tag is a release or a version. A single number may be that of a build."""
-    return bool(release_number(tag) or re.fullmatch(r"v?[0-9]{1,9}(\.[0-9]{1,9})+", tag))
-
-
-def _version(tag: str) -> str:
-    return tag.rpartition("-")[0] if release_number(tag) else tag
 
 
 def change_notes(documents: Sequence[Mapping[str, Any]], workload: WorkloadOptions, existing: Existing) -> list[str]:
@@ -92,7 +68,7 @@ def _workload_notes(document: Mapping[str, Any], workload: WorkloadOptions, exis
     after = workload.own_settings
     before = workload.env_settings | before  # `own_edits` keeps the variables.
     differing = [path for path in before | after if before.get(path) != after.get(path)]
-    yield from _describe(differing, before, after, toml_key, f"the configuration of {_WORKLOAD}")
+    yield from _describe(differing, before, after, toml_key, f"the settings of {_WORKLOAD}")
     # The annotation is named only if no setting explains its change, as for an edited comment.
     yield from _object_notes(document, running, _WORKLOAD, workload, ignored={CONFIG} if differing else set())
 
@@ -116,7 +92,8 @@ def _object_notes(
     def values(path: FieldPath) -> str:
         is_public = path in public or (path[0] == "spec" and document["kind"] in _PUBLIC_SPECS)
         is_shown = is_public and path in live and path in result
-        return f" (from {_text(live[path])} to {_text(result[path])})" if is_shown else ""
+        part = f"{path[-1]} " if path[1] == "ports" else ""
+        return f" ({part}from {_text(live[path])} to {_text(result[path])})" if is_shown else ""
 
     yield from refusal_notes(printed, remaining, stored.raw, subject, workload)
     yield from _describe(differing, live, result, lambda path: field_name(path, workload.name), subject, values)

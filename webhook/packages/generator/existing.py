@@ -52,6 +52,10 @@ class StoredObject:
         """
         return any(_owns(owned, path) for owned in self._applied_sets())
 
+    def is_applied(self, path: FieldPath) -> bool:
+        """Return whether a manifest has set a field, by either kind of apply."""
+        return path in self.last_applied.fields or self.is_applied_on_server(path)
+
     def left_by_apply(self, printed: Fields) -> Iterator[FieldPath]:
         """Yield the fields that a manifest lacks, and that kubectl leaves alone because no earlier one had them."""
         applied = self.last_applied.fields

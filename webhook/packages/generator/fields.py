@@ -19,6 +19,7 @@ TEMPLATE = ("spec", "template")
 ANNOTATIONS = (*TEMPLATE, "metadata", "annotations")
 CONFIG = (*ANNOTATIONS, PREFIX + "config")
 POD = (*TEMPLATE, "spec")
+CLUSTER_IP = ("spec", "clusterIP")
 PROBE_HANDLERS = ("exec", "grpc", "httpGet", "tcpSocket")
 
 

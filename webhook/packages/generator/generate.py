@@ -55,7 +55,7 @@ def generate(description: Description, flags: WorkloadOptions, existing: Existin
 def _render(description: Description, flags: WorkloadOptions, existing: Existing) -> Manifest:
     description, workload = complete(description, flags, existing)
     text, notes = keep_own_edits(render_manifest(description, workload), description, workload, existing.workload)
-    text, object_notes = keep_object_edits(text, existing)
+    text, object_notes = keep_object_edits(text, workload, existing)
     return Manifest(text, description, workload, [*notes, *object_notes])
 
 

@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from webhook.common.commands import command
 from webhook.common.objects.raw import annotations_of, mapping, sequence
 from webhook.packages.generator.existing import Existing, StoredObject
+from webhook.packages.generator.fields import CLUSTER_IP
 from webhook.packages.generator.model import WorkloadOptions
 from webhook.packages.generator.refusals import service_address_note
 from webhook.packages.images.habitat.description import Description
@@ -62,7 +63,5 @@ def missing_port_notes(description: Description, workload: WorkloadOptions, exis
 
 def _is_headless_by_mistake(service: StoredObject) -> bool:
     """Return whether the user has applied an ordinary Service over a headless one."""
-    address = ("spec", "clusterIP")
-    is_applied = bool(service.last_applied) or service.is_applied_on_server(("spec",))
-    is_wanted = address in service.last_applied.fields or service.is_applied_on_server(address)
-    return service.fields.get(address) == "None" and is_applied and not is_wanted
+    has_manifest = bool(service.last_applied) or service.is_applied_on_server(("spec",))
+    return service.fields.get(CLUSTER_IP) == "None" and has_manifest and not service.is_applied(CLUSTER_IP)

@@ -1,7 +1,8 @@
-"""Carry those edits of live Services and PodDisruptionBudgets into the manifest that `kubectl apply` cannot undo.
+"""Carry some edits of live Services and PodDisruptionBudgets into the manifest.
 
-kubectl would leave such a field beside ours, and the API server would refuse the pair. The manifest undoes all other
-edits of these objects, and `comparison` names them.
+These are the edits that `kubectl apply` cannot undo after a patch: it leaves the user's field beside ours, and the API
+server refuses or ignores the pair. They also stay if a manifest has made them, because this module's own output is such
+a manifest. All other edits are undone, and `comparison` names them.
 """
 
 from __future__ import annotations
@@ -11,11 +12,23 @@ from typing import Any
 
 from webhook.common.manifests.edit import edit_text, serialize_document
 from webhook.common.manifests.nodes import read_stream, value_of
-from webhook.common.objects.raw import mapping, objects
-from webhook.packages.generator.existing import Existing, StoredObject
+from webhook.common.names.keys import PREFIX
+from webhook.common.objects.raw import annotations_of, mapping, objects
+from webhook.packages.generator.existing import Existing, StoredObject, StoredWorkload
+from webhook.packages.generator.fields import CLUSTER_IP
+from webhook.packages.generator.headless_service import GENERATED
+from webhook.packages.generator.model import WorkloadOptions
+
+_ROLES = (PREFIX + "leader", PREFIX + "follower")
+_DESCRIPTIONS = {
+    "clusterIP": "clusterIP: None",
+    "minAvailable": "your minAvailable",
+    "ports": "your port numbers",
+    "selector": "your labels of the selector",
+}
 
 
-def keep_object_edits(manifest: str, existing: Existing) -> tuple[str, list[str]]:
+def keep_object_edits(manifest: str, workload: WorkloadOptions, existing: Existing) -> tuple[str, list[str]]:
     """Return the manifest with the edits, and notes on them."""
     if not existing.workload:
         return manifest, []
@@ -23,28 +36,40 @@ def keep_object_edits(manifest: str, existing: Existing) -> tuple[str, list[str]
     for part in read_stream(manifest, "the manifest"):
         document = value_of(part.root, "the manifest") if part.root else {}
         kind, name, spec = document["kind"], document["metadata"]["name"], mapping(document, "spec")
-        live = mapping(existing.objects.get((kind, name), StoredObject()).raw, "spec")
-        kept = dict(_kept_fields(spec, live, existing.workload.container)) if live else {}
+        stored, kept = existing.objects.get((kind, name), StoredObject()), {}
+        if kind == "PodDisruptionBudget":
+            kept = dict(_kept_of_budget(mapping(stored.raw, "spec"), workload, existing.workload))
+        elif kind == "Service":
+            kept = dict(_kept_of_service(spec, stored, workload, existing.workload.container))
         if not kept:
             texts.append(part.text)
             continue
         edited = document | {"spec": {key: value for key, value in {**spec, **kept}.items() if value is not None}}
         texts.append(edit_text(part, document, edited) or serialize_document(part, edited))
-        names = ", ".join(key for key, value in kept.items() if value is not None)
-        notes.append(f"the manifest keeps {names} of {kind} {name}; use `kubectl edit` to change that")
+        names = ", ".join(_DESCRIPTIONS[key] for key, value in kept.items() if value is not None)
+        notes.append(f"the manifest keeps {names} in {kind} {name}; use `kubectl edit` to change that")
     return "".join(texts), notes
 
 
-def _kept_fields(
-    spec: Mapping[str, Any], live: Mapping[str, Any], container: Mapping[str, Any]
+def _kept_of_budget(
+    live: Mapping[str, Any], workload: WorkloadOptions, running: StoredWorkload
 ) -> Iterator[tuple[str, Any]]:
-    if "maxUnavailable" in spec:
-        if "minAvailable" in live:
-            yield from (("maxUnavailable", None), ("minAvailable", live["minAvailable"]))
-        return
-    # Only a server-side apply would remove a further label, as in a blue/green release.
-    if mapping(live, "selector").items() > mapping(spec, "selector").items():
-        yield "selector", live["selector"]
+    # The minimum of a larger group could refuse every eviction.
+    if "minAvailable" in live and workload.replicas >= running.replicas:
+        yield from (("maxUnavailable", None), ("minAvailable", live["minAvailable"]))
+
+
+def _kept_of_service(
+    spec: Mapping[str, Any], stored: StoredObject, workload: WorkloadOptions, container: Mapping[str, Any]
+) -> Iterator[tuple[str, Any]]:
+    live, selector = mapping(stored.raw, "spec"), mapping(spec, "selector")
+    is_own_headless = stored.is_applied(CLUSTER_IP) and GENERATED not in annotations_of(stored.raw)
+    if is_own_headless and live.get("clusterIP") == "None" and "clusterIP" not in spec:
+        yield "clusterIP", "None"
+    # A further label can select one side of a blue/green release. Only the pods of a leader group have a role.
+    own = {key: value for key, value in mapping(live, "selector").items() if workload.leader or key not in _ROLES}
+    if own.items() > selector.items():
+        yield "selector", own
     printed = objects(spec, "ports")
     taken = {(port["port"], _protocol(port)) for port in printed}
     ports = [_with_own_number(port, live, container) for port in printed]

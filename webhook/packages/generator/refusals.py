@@ -7,7 +7,7 @@ from typing import Any
 
 from webhook.common.commands import command
 from webhook.common.objects.raw import mapping
-from webhook.packages.generator.fields import PROBE_HANDLERS, FieldPath, Fields
+from webhook.packages.generator.fields import CLUSTER_IP, POD, PROBE_HANDLERS, FieldPath, Fields
 from webhook.packages.generator.model import WorkloadOptions
 
 
@@ -25,8 +25,10 @@ def refusal_notes(
     for path in remaining:
         if path[-1] in PROBE_HANDLERS and path[-2] == "readinessProbe" and (*path[:-1], "exec") in printed:
             yield f"{refused} a readiness probe with {path[-1]}: remove --ready-command, or first remove that probe"
+    if ("spec", "minAvailable") in remaining and ("spec", "maxUnavailable") in printed:
+        yield f"{refused} minAvailable: first replace that with maxUnavailable: 1 in `kubectl edit`"
     address = mapping(live, "spec").get("clusterIP")
-    if address and (address == "None") != (printed.get(("spec", "clusterIP")) == "None"):
+    if address and (address == "None") != (printed.get(CLUSTER_IP) == "None"):
         yield service_address_note(live["metadata"]["name"], workload, is_headless=address == "None")
 
 
@@ -45,7 +47,7 @@ def _port_numbers(fields: Fields) -> dict[tuple[FieldPath, str], str]:
     """Return the number of each named port, by the path of its container or Service, and by its name."""
     numbers = {}
     for path, value in fields.items():
-        if path[-2:-1] == ("ports",) and "name" in value:  # A port of a container is one field.
+        if path[: len(POD)] == POD and path[len(POD) + 2 : -1] == ("ports",) and "name" in value:
             numbers[path[:-2], value["name"]] = path[-1].partition("/")[0]
         elif path[:2] == ("spec", "ports") and path[-1] == "name":
             numbers[path[:1], value] = path[2].partition("/")[0]

@@ -46,8 +46,8 @@ def request_notes(description: Description, workload: WorkloadOptions, existing:
     requests = mapping(workload.resources, "requests")
     if omitted := [name for name in plan_requests(description, workload) if name not in {*limited, *requests}]:
         yield (
-            f"the manifest requests no {' or '.join(omitted)}, because it names no namespace, and a LimitRange of "
-            f"another one may refuse that: add --namespace {existing.namespace}"
+            f"the manifest requests no {' or '.join(omitted)}, because it could be applied to another namespace, whose "
+            f"LimitRange may refuse the pods: add --namespace {existing.namespace}"
         )
 
 
