@@ -191,7 +191,7 @@ def _timing(run: Run, case: Case) -> None:
     holder = _start(run, case._replace(package=package, replicas=1), "holder")
     _apply(holder, case)
     workload = _start(run, case._replace(replicas=0))
-    result, count, with_value, named = Result(run.scenario.name), 0, 0, 0
+    result, count, with_value, named, silent = Result(run.scenario.name), 0, 0, 0, 0
     while count < run.options.repeats(TIMED_PODS):
         workload.scale(0)
         until("the last pods to end", lambda: not workload.pods(), poll=2)
@@ -202,8 +202,9 @@ def _timing(run: Run, case: Case) -> None:
         pods, unsure = workload.pods(), _named_by_status(run)
         count, with_value = count + len(pods), with_value + sum(map(_has_value, pods))
         named += sum(pod.name in unsure for pod in pods)
-        silent = [pod.name for pod in pods if not (_has_value(pod) or pod.name in unsure)]
-        result.require(not silent, f"status does not name {silent}, which lack the value")
+        silent += sum(not (_has_value(pod) or pod.name in unsure) for pod in pods)
+    result.note = f"of {count} pods, {with_value} have the value, and status names {named}"
+    result.require(not silent, f"status does not name {silent} pods that lack the value ({result.note})")
     if named:
         workload.annotations["habitat.sh/wait-for-ring"], workload.spec["replicas"] = "true", _PODS_AT_ONCE
         workload.apply()
@@ -211,7 +212,6 @@ def _timing(run: Run, case: Case) -> None:
         pods, unsure = workload.pods(), _named_by_status(run)
         is_cured = all(_has_value(pod) and pod.name not in unsure for pod in pods)
         result.require(is_cured, "wait-for-ring has not cured the pods")
-    result.note = f"of {count} pods, {with_value} have the value, and status names {named}"
     run.record(result)
 
 
