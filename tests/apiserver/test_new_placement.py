@@ -57,13 +57,15 @@ def test_leader_group_is_spread_over_nodes_and_zones(zones, cluster, namespace) 
 
 
 class StatefulSet:
-    """A StatefulSet whose pods reach no node, so that the test decides when they are Ready and when they are gone."""
+    """A StatefulSet whose pods reach no kubelet, so that the test decides when they are Ready or gone."""
 
     def __init__(self, cluster, namespace, changes) -> None:
         self.cluster, self.namespace = cluster, namespace
         workload = leader_group(namespace, "--storage", "1Gi")
         workload["spec"] |= changes
-        workload["spec"]["template"]["spec"]["schedulerName"] = "none"
+        # Every 20 s, the garbage collector fails each terminating pod without a node. For the pods of a missing node,
+        # it waits 40 s first (kubernetes/kubernetes, pkg/controller/podgc/gc_controller.go).
+        workload["spec"]["template"]["spec"] |= {"nodeName": f"absent-{namespace}", "terminationGracePeriodSeconds": 0}
         workload["spec"]["template"]["metadata"]["finalizers"] = ["example.com/terminating"]
         cluster.apply(json.dumps(workload))
 
