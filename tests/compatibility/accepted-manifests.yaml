@@ -2,5 +2,5 @@
 #
 #   difference     the line that the test reports; * stands for any text
 #   reason         why pipelines that create a namespace get another manifest
-#   upgrade-note   a text in docs/upgrade-uninstall.md; required if a client could notice the difference
+#   upgrade-note   a quotation from docs/upgrade-uninstall.md; required if a client could notice the difference
 []
