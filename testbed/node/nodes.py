@@ -58,8 +58,8 @@ class Node:
         self._start_kubelet()
         self.machine.start(self.state.program("kube-proxy"), "--config=proxy.json")
 
-    def _start_kubelet(self) -> None:
-        flags = ("--config=kubelet.json", "--kubeconfig=kubelet.kubeconfig", f"--node-ip={self.address}")
+    def _start_kubelet(self, config: str = "kubelet.json") -> None:
+        flags = (f"--config={config}", "--kubeconfig=kubelet.kubeconfig", f"--node-ip={self.address}")
         self.machine.start(self.state.program("kubelet"), *flags)
 
     def wait_until_ready(self) -> None:
@@ -125,12 +125,12 @@ class Worker(Node):
         """Stop the kubelet. The pods keep running, and stay reachable."""
         suspend(self.machine.pid_of("kubelet"))
 
-    def restart_kubelet(self) -> None:
+    def restart_kubelet(self, config: str = "kubelet.json") -> None:
         """Replace the kubelet, as an upgrade of the node does. The pods keep running."""
         pid = self.machine.pid_of("kubelet")
         os.kill(pid, signal.SIGTERM)
         self._wait("the kubelet to exit", lambda: not Path(f"/proc/{pid}").exists())
-        self._start_kubelet()
+        self._start_kubelet(config)
 
     def resume_kubelet(self) -> None:
         resume(self.machine.pid_of("kubelet"))
