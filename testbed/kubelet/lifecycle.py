@@ -13,8 +13,11 @@ from testbed.supervisor.running.clock import Clock
 from testbed.supervisor.running.probes import Prober
 from testbed.supervisor.running.saved import SavedState
 from testbed.supervisor.running.supervisor import Supervisor
+from webhook.common.objects.raw import mapping
+from webhook.inject import shutdown
 
 KILLED_EXIT_CODE = 137
+_HANDOVER_POLL_SECONDS = 0.3
 
 
 @dataclass(slots=True)
@@ -245,7 +248,18 @@ class Kubelets(Generic[P]):
 
     def _run_pre_stop_hook(self, pod: P) -> None:
         seconds, removal_seconds = self._pre_stop_seconds(pod), self._draw(self.delays.removal)
-        self.clock.after(seconds, self._when, self.kubelet_runs, self._send_sigterm, pod, removal_seconds)
+        _, may_wait = shutdown.sleep_and_wait(mapping(mapping(pod.container or {}, "lifecycle"), "preStop")) or (0, 0)
+        self.clock.after(seconds, self._wait_for_handover, pod, self.clock.now + seconds + may_wait, removal_seconds)
+
+    def _wait_for_handover(self, pod: P, deadline: float, removal_seconds: float) -> None:
+        """Take the steps of pre-stop-handover.sh."""
+        process = pod.running
+        elections = process.shown[1].values() if process and process.listening else ()
+        is_asked = any(election.leader == shutdown.KEEP_RUNNING + process.identity for election in elections)
+        if is_asked and self.clock.now < deadline:
+            self.clock.after(_HANDOVER_POLL_SECONDS, self._wait_for_handover, pod, deadline, removal_seconds)
+        else:
+            self._when(self.kubelet_runs, self._send_sigterm, pod, removal_seconds)
 
     def _send_sigterm(self, pod: P, removal_seconds: float) -> None:
         self._stop(pod, clean=True)

@@ -8,7 +8,7 @@ import pytest
 
 from testbed.samples.pods import a_pod, injected, patched, with_redis
 from webhook.inject import inject, uninject
-from webhook.inject.shutdown import sleep_and_timeout
+from webhook.inject.shutdown import sleep_and_timeout, sleep_and_wait
 
 OWN_HOOK = {"exec": {"command": ["drain"]}}
 
@@ -17,7 +17,7 @@ OWN_HOOK = {"exec": {"command": ["drain"]}}
     ("annotations", "spec", "seconds"),
     [
         ({}, {}, 2),
-        ({"topology": "leader"}, {}, 4),
+        ({"topology": "leader", "probes": "none"}, {}, 4),
         ({"topology": "leader", "leader_appointment": "none"}, {}, 2),
         ({"pre_stop_sleep": "15"}, {}, 15),
         ({"pre_stop_sleep": "0"}, {}, None),
@@ -127,6 +127,26 @@ def test_pod_that_asks_for_time_gets_the_script(pod: dict[str, Any], times: tupl
     result = patched(pod)
     assert sleep_and_timeout(hook_of(result)) == times
     assert (inject(pod).warnings, inject(result).operations, uninject(result)) == ((), [], pod)
+
+
+@pytest.mark.parametrize(
+    ("pod", "times"),
+    [
+        (with_grace(None, topology="leader"), (4, 17)),
+        (with_grace(None, topology="leader", probes="none", shutdown_timeout="60"), (4, 17)),
+        (with_grace(3600, topology="leader"), (4, 30)),
+        (with_grace(30, topology="leader", pre_stop_sleep="10"), (10, 11)),
+        (with_grace(13, topology="leader"), None),
+        (with_grace(30, topology="leader", pre_stop_sleep="1"), None),
+        (with_grace(30, topology="leader", leader_appointment="none"), None),
+        (with_grace(30, topology="leader", discovery="none"), None),
+        (with_grace(60), None),
+    ],
+)
+def test_leader_may_wait_for_its_handover_as_long_as_its_service_still_gets_time_to_stop(pod, times) -> None:
+    result = patched(pod)
+    assert sleep_and_wait(hook_of(result)) == times
+    assert (inject(result).operations, uninject(result)) == ([], pod)
 
 
 def test_hook_follows_an_edited_grace_period() -> None:

@@ -75,7 +75,8 @@ def supervisor(tmp_path: Path, run_script: str) -> Iterator[int]:
 
 def run_hook(shell: list[str], folder: Path, hab: str, grace: int = 60) -> None:
     """Run the script with a stand-in for `hab`, and with a shorter limit for the Supervisor."""
-    script = shutdown.script("web", ctl_port=9000, sleep=0, timeout=40, grace=grace).replace("/hab/", f"{folder}/")
+    step = shutdown.stop_step("web", ctl_port=9000, sleep=0, timeout=40, grace=grace, after_handover=False)
+    script = shutdown.script(0, step).replace("/hab/", f"{folder}/")
     script = script.replace(f"wait_while {shutdown.UNRESPONSIVE_SECONDS} ", "wait_while 0 ")
     write(folder / "bin/hab", f"#!/bin/sh\n{hab}\n".replace("@FOLDER@", str(folder)))
     environment = {"PATH": f"{folder}/bin:{os.environ['PATH']}"}
@@ -125,3 +126,27 @@ def test_spec_of_another_service_is_kept_for_the_next_container(tmp_path: Path) 
 def test_container_without_a_launcher_stops_at_once(shell: list[str], tmp_path: Path) -> None:
     run_hook(shell, tmp_path, "touch @FOLDER@/request")
     assert not (tmp_path / "request").exists()
+
+
+@pytest.mark.parametrize("shell", SHELLS)
+@pytest.mark.parametrize(
+    ("responses", "seconds", "requests"),
+    [
+        (["own", "own", "none", "own"], 30, 3),
+        (["other", "own"], 30, 1),
+        (["fails"], 30, 1),
+        (["own", "fails", "own", "none"], 30, 4),
+        (["own"] * 100, shutdown.REQUEST_SECONDS + 1, 5),
+    ],
+    ids=["until the release", "request for another member", "no response", "a late response", "until the limit"],
+)
+@needs_proc
+def test_hook_waits_while_the_gateway_asks_for_that(shell, responses, seconds, requests, tmp_path: Path) -> None:
+    lines = {"own": '"keep-running-a1"', "other": '"keep-running-b2"', "none": '"zzz"', "fails": ""}
+    write(tmp_path / "responses", "".join(f"{lines[name]}\n" for name in responses))
+    write(tmp_path / "sup/default/MEMBER_ID", "a1")
+    write(tmp_path / "gateway", '#!/bin/sh\necho >>requests; sed -n "$(wc -l <requests)p" responses | grep .\n')
+    script = shutdown.script(0, shutdown.handover_step("./gateway", seconds)).replace("/hab/", f"{tmp_path}/")
+    subprocess.run([*shell, "-c", script], cwd=tmp_path, check=True, timeout=30)
+    made = len((tmp_path / "requests").read_text())
+    assert made <= requests if len(responses) > 10 else made == requests

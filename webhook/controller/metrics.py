@@ -15,6 +15,8 @@ MESSAGES: dict[MessageKind, str] = {
     MessageKind.DEPARTURE: "A member's container has ended.",
     MessageKind.RESULT: "The result of an election, for a member that missed it.",
     MessageKind.HOLD: "An election stays open until the controller appoints a leader.",
+    MessageKind.SUSPICION: "A leader may have failed together with the other pods of its node.",
+    MessageKind.KEEP_RUNNING: "A deleted leader has to wait for its handover, or may stop now.",
     MessageKind.COPY: "The service of a member, for another member that needs it before gossip brings it.",
     MessageKind.APPLIED: "The applied configuration or the uploaded files of a group, for a member that lacks them.",
     MessageKind.FIRST: "A Ready pod becomes `first` in a bind to a service group.",

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 from webhook.common.objects.raw import mapping
 from webhook.inject.gateway_scripts import WATCH_TIMEOUT_SECONDS
 from webhook.inject.record import InjectionRecord
-from webhook.inject.shutdown import sleep_and_timeout
+from webhook.inject.shutdown import sleep_and_timeout, sleep_and_wait
 from webhook.inject.uninject import PROBES, has_edited_timing, is_emptied
 
 
@@ -44,7 +44,8 @@ class EarlierChoices(NamedTuple):
             record.container,
             frozenset(filter(record.has_created, PROBES)),
             mapping(container, "startupProbe"),
-            has_hook and (is_emptied(hook) or ("exec" in hook and not sleep_and_timeout(hook))),
+            has_hook
+            and (is_emptied(hook) or ("exec" in hook and not (sleep_and_timeout(hook) or sleep_and_wait(hook)))),
             wrapper,
             has_edited_timing(container, "readinessProbe", record) and not can_watch,
         )

@@ -11,12 +11,14 @@ from typing import Any
 
 from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.keys import EVICTABLE_VOLUMES
+from webhook.common.objects.raw import annotations_of, mapping, sequence, string
 from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.annotations.spec import SupervisorSpec
 from webhook.inject.record import InjectionRecord
 from webhook.inject.volumes import Storage
 
 _EVICTABLE_POD = "cluster-autoscaler.kubernetes.io/safe-to-evict"
+_DO_NOT_DISRUPT = "karpenter.sh/do-not-disrupt"
 
 
 def desired_annotations(
@@ -43,6 +45,21 @@ def with_later_changes(
         others = {name: value for name, value in desired.items() if name != EVICTABLE_VOLUMES}
         return others | ({EVICTABLE_VOLUMES: present[EVICTABLE_VOLUMES]} if EVICTABLE_VOLUMES in present else {})
     return desired
+
+
+def is_exposed_to_karpenter(pod: Mapping[str, Any], record: InjectionRecord) -> bool:
+    """Return whether an injected pod keeps the cluster autoscaler from deleting its data, but not Karpenter.
+
+    The webhook does not add Karpenter's annotation, because that also keeps Karpenter from upgrading the node.
+    """
+    annotations, injected = annotations_of(pod), record.added.get("volumes", ())
+    if annotations.get(_EVICTABLE_POD) == "true" or annotations.get(_DO_NOT_DISRUPT, "false") != "false":
+        return False
+    scratch = {
+        v["name"] for v in sequence(mapping(pod, "spec"), "volumes") if "emptyDir" in v and v["name"] in injected
+    }
+    is_ours = EVICTABLE_VOLUMES in record.members("annotations") or EVICTABLE_VOLUMES not in annotations
+    return is_ours and not scratch <= set(string(annotations, EVICTABLE_VOLUMES).split(","))
 
 
 def _data_volume(spec: SupervisorSpec, storage: Storage) -> str | None:

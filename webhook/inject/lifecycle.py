@@ -7,7 +7,8 @@ A webhook that was built with older Kubernetes types drops that action, and the 
 a webhook may be called again after our last call, so the hook then becomes a command. If the image has no shell, the
 command fails, and the container stops at once.
 
-A pod that asks for time to stop gets a script instead, which sleeps and then stops the service (`shutdown.py`).
+Two kinds of pods get a script instead (`shutdown.py`). After the sleep, a pod of a leader group waits if it is still
+handing over, and a pod that asks for time to stop then stops its service.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ from typing import Any
 from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.keys import PREFIX
 from webhook.common.objects.raw import mapping, sequence
-from webhook.inject import shutdown
+from webhook.inject import probes, shutdown
 from webhook.inject.annotations.options import Options
 from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.annotations.spec import SupervisorSpec
@@ -33,6 +34,9 @@ SLEEP_SECONDS = 2
 
 LEADER_SLEEP_SECONDS = 4
 """A leader first leaves its Service, and must then keep running until the members have noticed its successor."""
+
+MAX_HANDOVER_SECONDS = 30
+"""A leader waits at most this long after its sleep. A handover that takes longer is stuck, and a failover ends that."""
 
 STOP_SECONDS = 8
 """The time that the launcher gives a service after SIGTERM. It is hard-coded (testbed/supervisor.md#shutdown)."""
@@ -71,12 +75,17 @@ def write(
     seconds = min(requested, available)
     if seconds < requested and options.pre_stop_sleep is not None:
         collector.warn(PodWarning.PRE_STOP_SLEEP_CUT, seconds=seconds, grace=requested + _SHUTDOWN_SECONDS)
-    hook: dict[str, Any]
-    if _needs_script(target, options, grace, shell, collector):
+    stops_service = _needs_script(target, options, grace, shell, collector)
+    can_wait = seconds >= default == LEADER_SLEEP_SECONDS and (stops_service or shell.is_known)
+    steps = _handover_step(target, spec, available - seconds) if can_wait else ""
+    if stops_service:
         _check_timeout(options, grace, seconds, collector)
         timeout = min(options.shutdown_timeout or grace, grace, MAX_TIMEOUT_SECONDS)
-        script = shutdown.script(spec.service, ctl_port=options.ctl_port, sleep=seconds, timeout=timeout, grace=grace)
-        hook = {"exec": {"command": [shell.path, "-c", script]}}
+        times = {"sleep": seconds, "timeout": timeout, "grace": grace}
+        steps += shutdown.stop_step(spec.service, ctl_port=options.ctl_port, after_handover=bool(steps), **times)
+    hook: dict[str, Any]
+    if steps:
+        hook = {"exec": {"command": [shell.path, "-c", shutdown.script(seconds, steps)]}}
     elif not seconds:
         return
     elif as_command:
@@ -84,6 +93,15 @@ def write(
     else:
         hook = {"sleep": {"seconds": seconds}}
     patch.update(target.container, target.path, "lifecycle", {"preStop": hook})
+
+
+def _handover_step(target: Target, spec: SupervisorSpec, seconds: int) -> str:
+    """Return the commands that wait for a handover, or "" if the controller cannot request that."""
+    if target.native_sidecar or not spec.in_ring or not spec.command.flags.keys().isdisjoint(probes.UNPROBED_FLAGS):
+        return ""
+    # An open gateway ignores the header, and the token may come from `envFrom`.
+    wget = probes.wget_command(spec, "/butterfly", has_token=True, output="-")
+    return shutdown.handover_step(wget, min(seconds, MAX_HANDOVER_SECONDS))
 
 
 def grace_for(timeout: int, sleep: int) -> int:
@@ -172,7 +190,7 @@ def sleep_seconds(hook: Mapping[str, Any]) -> int:
     seconds = mapping(hook, "sleep").get("seconds")
     if isinstance(seconds, int):
         return seconds
-    if times := shutdown.sleep_and_timeout(hook):
+    if times := shutdown.sleep_and_timeout(hook) or shutdown.sleep_and_wait(hook):
         return times[0]
     return sum(map(int, _SLEEP_COMMAND.findall(_command_of(hook))))
 

@@ -39,8 +39,13 @@ FOLLOWER_LABEL = PREFIX + "follower"
 ROLE_LABELS = {LEADER_LABEL: "the pod that leads", FOLLOWER_LABEL: "the pods that follow a leader"}
 APPOINTMENT_LABEL = PREFIX + "leader-appointment"
 UNHEALTHY_AFTER_LABEL = PREFIX + "leader-unhealthy-after"
+FENCED_AFTER_LABEL = PREFIX + "leader-fenced-after"
 
-_OPTION_LABELS = {APPOINTMENT_LABEL: "leader_appointment", UNHEALTHY_AFTER_LABEL: "leader_unhealthy_after"}
+_OPTION_LABELS = {
+    APPOINTMENT_LABEL: "leader_appointment",
+    UNHEALTHY_AFTER_LABEL: "leader_unhealthy_after",
+    FENCED_AFTER_LABEL: "leader_fenced_after",
+}
 """The labels that pass a field of `Options` to the controller. A pod gets one only if the value is not the default."""
 
 INJECTED_LABELS = frozenset(

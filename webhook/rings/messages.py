@@ -32,6 +32,8 @@ class MessageKind(StrEnum):
     DEPARTURE = "departure"
     RESULT = "result"
     HOLD = "hold"
+    SUSPICION = "suspicion"
+    KEEP_RUNNING = "keep-running"
     COPY = "copy"
     APPLIED = "applied"
     FIRST = "first"

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from random import Random
 
@@ -30,6 +30,10 @@ _PACKAGES = {
 
 _OWN_STATES = {OwnState.NONE: 1, OwnState.INHERITED: 2, OwnState.DISCARDED: 1, OwnState.KEPT: 1}
 _FORMER_MEMBERS = (0, 0, 0, 30)
+
+_SELF_FENCING_SHARE = 0.35
+_FENCED_AFTER_SECONDS = 12
+"""This is the time of Redis."""
 
 _REJECTED_SHARE = 0.25
 """In this share of the histories with failures, a firewall also rejects the controllers."""
@@ -95,7 +99,15 @@ def generate(seed: int) -> History:
     for index, step in reversed(list(enumerate(steps))):
         if step.action == "scale" and step.amount == 0 and not situation:
             steps.insert(index + 1, Step(random.choice((2, 10, 10)), "scale", "", random.randint(2, 5)))
-    return History(seed, setup, tuple(steps))
+    return History(seed, _with_self_fencing(Random(f"fencing {seed}"), setup, steps), tuple(steps))
+
+
+def _with_self_fencing(random: Random, setup: Setup, steps: Sequence[Step]) -> Setup:
+    """Let some asynchronous groups need a follower for their writes, unless they are meant to run without one."""
+    is_ever_alone = len(setup.placement) < 2 or any(step.action == "scale" and step.amount == 1 for step in steps)
+    if is_ever_alone or not setup.has_data or setup.package.synchronous or random.random() >= _SELF_FENCING_SHARE:
+        return setup
+    return replace(setup, package=replace(setup.package, fenced_after=_FENCED_AFTER_SECONDS))
 
 
 def _with_past(random: Random, setup: Setup) -> Setup:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from itertools import pairwise
 
-from testbed.rings.faults.facts import Copy, Facts, Loss, Member, Overlap
+from testbed.rings.faults.facts import Copy, Facts, Fault, Loss, Member, Overlap
 from testbed.rings.faults.verdict import FalseAlarm, LostWrite, OwnElection, Rule, SecondWriter, Verdict
 
 REPLICATION_SECONDS = 1.0
@@ -20,6 +20,7 @@ HOLD_SECONDS = 5.0
 LOOP_SECONDS = 1.5
 """A service may keep a role for this long after its Supervisor has lost it."""
 PROBE_SECONDS = RESTART_SECONDS = 3.0
+TERMINATION_SECONDS = 30.0
 REPAIR_SECONDS = 15.0
 """A controller that nothing hinders has made a second leader step down after this time."""
 
@@ -184,7 +185,7 @@ def cause_of_overlap(facts: Facts, overlap: Overlap) -> SecondWriter | None:
     for cut in facts.during(0, time, {"cut_off"}, former, latter):
         if time > _repaired_at(facts, cut.end):
             continue
-        if not facts.package.fences:
+        if not (facts.package.fences or (facts.package.fenced_after and _was_cut_off_alone(facts, cut, former))):
             return SecondWriter.CUT_OFF
         has_lost_follower = facts.during(cut.start - PROBE_SECONDS, cut.start + PROBE_SECONDS, {"container_end"})
         if has_lost_follower or facts.during(cut.start, since, {"deletion"}, former):
@@ -193,6 +194,12 @@ def cause_of_overlap(facts: Facts, overlap: Overlap) -> SecondWriter | None:
         if time - since < LOOP_SECONDS + (PROBE_SECONDS if was_blocked else 0):
             return SecondWriter.LATE
     return None
+
+
+def _was_cut_off_alone(facts: Facts, cut: Fault, leader: Member) -> bool:
+    """Return whether a cut has hit a leader, and no follower with it."""
+    beside = (copy for copy in facts.copies if cut.hits(copy.member) and copy.member.pod != leader.pod)
+    return cut.hits(leader) and not any(copy.existed_at >= cut.start - TERMINATION_SECONDS for copy in beside)
 
 
 # -- leaders that the controller has not chosen -----------------------------------------------------------------------

@@ -99,6 +99,7 @@ def describe(history: History) -> str:
         "replicates synchronously": package.synchronous,
         "is fenced by its followers": package.fenced_by_followers,
         "refuses writes during an election": package.fences,
+        f"refuses writes {package.fenced_after} s after its last follower": package.fenced_after,
         f"restarts {package.restart_delay:g} s after a crash": package.restart_delay,
         f"copies in {package.copy_seconds:g} s": True,
     }

@@ -36,7 +36,7 @@ class LostWrite(Enum):
 
 
 class SecondWriter(Enum):
-    CUT_OFF = "a leader that does not fence was cut off"
+    CUT_OFF = "a leader that does not fence was cut off, or one that needs a follower was cut off with one"
     KEPT_QUORUM = "a leader was cut off with its quorum, and was deleted or had just lost a follower"
     LATE = "a leader that was cut off stepped down a moment too late"
     WRONG_ROLE = "a service kept its role while its Supervisor restarted"

@@ -16,7 +16,7 @@ from webhook.common.names.keys import INJECTED, PEERS, PREFIX
 from webhook.common.names.rings import Ring
 from webhook.controller.settings import ControllerSettings
 from webhook.inject.env import RING_KEY
-from webhook.inject.membership import LEADER_LABEL, PEERS_VOLUME, RING_LABEL
+from webhook.inject.membership import FENCED_AFTER_LABEL, LEADER_LABEL, PEERS_VOLUME, RING_LABEL
 from webhook.inject.record import InjectionRecord
 from webhook.rings.core import keys, service
 from webhook.rings.core.pods import DELETION_COST, PEERS_MANAGER, RESTORE_LABEL, SELECTOR
@@ -92,6 +92,7 @@ class StoredPod:
     volume: Volume = Volume.NONE
     group: str = "default"
     elects_leader: bool = True
+    fenced_after: int = 0
     probes: Mapping[str, Any] = field(default_factory=dict)
     """The startup probe and the readiness probe, as fields of the container."""
     labels: dict[str, str] = field(default_factory=dict)
@@ -145,6 +146,7 @@ class StoredPod:
             RING_LABEL: self.ring.label_in(self.namespace),
             template_label: self.template,
         }
+        labels |= {FENCED_AFTER_LABEL: str(self.fenced_after)} if self.fenced_after else {}
         owner_name = f"{self.workload}-{self.template}" if in_replica_set else self.workload
         owner = {"apiVersion": "apps/v1", "kind": self.owner_kind, "name": owner_name, "uid": f"uid-{owner_name}"}
         metadata = {

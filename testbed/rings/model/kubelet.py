@@ -21,6 +21,7 @@ from testbed.supervisor.running.service import HEALTHY, Package, Storage
 from testbed.supervisor.running.supervisor import PERSIST_SECONDS, Supervisor
 from webhook.common.names.rings import Ring
 from webhook.inject import saved_state
+from webhook.inject.lifecycle import sleep_seconds
 from webhook.inject.membership import FOLLOWER_LABEL
 
 GRACE_PERIOD_SECONDS = 30.0
@@ -67,6 +68,7 @@ def _injected_container(elects_leader: bool, probes_replication: bool) -> Mappin
     probe = {"exec": {"command": ["caught-up"]}, "periodSeconds": 1, "failureThreshold": 2}
     own = {"readinessProbe": probe} if probes_replication else {}
     annotations = with_redis(topology="leader" if elects_leader else "standalone")
+    annotations |= {"habitat.sh/shutdown-timeout": "60"} if elects_leader else {}  # `new` prints that, too.
     return injected(a_pod(annotations, ports=[{"containerPort": PORT}], **own))[0]
 
 
@@ -84,7 +86,7 @@ class Pod(PodOnNode):
 
     def __post_init__(self) -> None:
         self.ring, self.node, self.container = self.stored.ring, self.stored.node, self.template.container
-        self.pre_stop_seconds = self.container["lifecycle"]["preStop"]["sleep"]["seconds"]
+        self.pre_stop_seconds = sleep_seconds(self.container["lifecycle"]["preStop"])
 
     @property
     def terminating(self) -> bool:
@@ -241,6 +243,7 @@ class Nodes(Kubelets[Pod], Network):
             group=f"web.{pod.template.group}",
             leads=pod.template.elects_leader,
             package=pod.template.package,
+            read_config=lambda: "min-slaves-to-write = 1" if pod.template.package.fenced_after else "",
             storage=pod.volume,
             file=lambda: pod.peers_file,
             key=self.key_of(pod.ring),

@@ -179,6 +179,7 @@ class Workload:
             volume=template.volume,
             group=template.group,
             elects_leader=template.elects_leader,
+            fenced_after=template.package.fenced_after,
             probes={name: template.container[name] for name in ("startupProbe", "readinessProbe")},
             annotations={PREFIX + "stateless": "true"} if template.stateless else {},
         )

@@ -14,6 +14,7 @@ has by a copy of the leader's data, even if the leader has none.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass, field, replace
 
@@ -49,6 +50,8 @@ class Package:
 
     That needs a template that tests svc.election_is_finished, and a process that notices the changed file by itself.
     """
+    fenced_after: int = 0
+    """With this, the leader refuses writes unless a follower has reached it within this time, as Redis can."""
     persists: bool = True
     """Whether each entry is written to the data directory. Otherwise, the data ends with the process."""
     replicates: bool = True
@@ -152,6 +155,7 @@ class Service:
         self._rendered: tuple[str | None, str] | None = None  # A hook runs only in the step in which this changes.
         self._is_orphaned = False
         self._backoff_until = self._receives_until = 0.0
+        self._followed_at = -math.inf
         self._steps_until_start = RESTART_STEPS
         self._source: Service | None = None
         self._copying_since: float | None = None
@@ -243,7 +247,7 @@ class Service:
         self._followers = []
 
     def _end(self) -> None:
-        self._killed = True
+        self._killed, self._followed_at = True, -math.inf
         self._source = self._copying_since = None
         if not self.package.persists:
             self.entries = set()
@@ -289,13 +293,18 @@ class Service:
 
     # -- data ---------------------------------------------------------------------------------------------------------
     @property
-    def accepts_writes(self) -> bool:
+    def _leads(self) -> bool:
         return self.leader in (self._identity, None) and not self._fenced and self.listens
+
+    @property
+    def accepts_writes(self) -> bool:
+        seconds = self.package.fenced_after
+        return self._leads and (not seconds or self.clock.now - self._followed_at < seconds)
 
     @property
     def caught_up(self) -> bool:
         """Whether a readiness probe that knows about replication passes."""
-        return self.accepts_writes or (self._source is not None and self._source is self._upstream())
+        return self._leads or (self._source is not None and self._source is self._upstream())
 
     @property
     def is_copying(self) -> bool:
@@ -338,7 +347,7 @@ class Service:
         if self.leader in (None, self._identity) or not self.package.replicates or not self.listens:
             return None
         leader = self._find(self.leader)
-        return leader if leader is not None and leader.accepts_writes else None
+        return leader if leader is not None and leader._leads else None
 
     def replicate(self) -> None:
         upstream = self._upstream()
@@ -353,3 +362,5 @@ class Service:
                 self._receives_until = 0.0
                 if self not in upstream._followers:
                     upstream._followers.append(self)
+        if self._source is not None:
+            self._source._followed_at = self.clock.now

@@ -451,7 +451,7 @@ class Supervisor(Gossip):
         elif rumor is not None:
             before = self.elections.get(rumor.group)
             self.receive_election(rumor)
-            if before and self.elections[rumor.group].term > before.term:
+            if before and rumor.group == self.group and self.elections[rumor.group].term > before.term:
                 self.on_term_raised()
 
     def butterfly(self) -> dict[str, Any]:

@@ -1,4 +1,4 @@
-# All annotations that become flags or plain variables
+# All annotations that become flags, labels, or plain variables
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -15,6 +15,7 @@ spec:
         habitat.sh/group: blue
         habitat.sh/org: acme
         habitat.sh/topology: leader
+        habitat.sh/leader-fenced-after: "12"
         habitat.sh/license: accept
         habitat.sh/bind: "db:postgresql.default@acme, cache:redis.blue"
         habitat.sh/binding-mode: relaxed

@@ -18,6 +18,7 @@ from webhook.rings.leaders.machine import decide
 from webhook.rings.leaders.record import Copy, Followers, Obstacle, Phase, Record
 from webhook.rings.leaders.state import Decision, GroupState
 from webhook.rings.leaders.terms import Term
+from webhook.rings.messages import MessageKind
 from webhook.rings.observation.census import Census
 from webhook.rings.observation.supervisors import LiveSupervisor
 
@@ -109,6 +110,8 @@ def sent(decision: Decision) -> list[str]:
         rumor, recipient = message.rumor, message.recipient.pod.name.removeprefix("web-")
         if not isinstance(rumor, ElectionRumor):
             lines.append(f"{recipient} {message.kind.name} {rumor.member[2:]}")
+        elif message.kind is MessageKind.KEEP_RUNNING:
+            lines.append(f"{recipient} {'may stop' if rumor.candidate == NO_CANDIDATE else 'keeps running'}")
         else:
             lines.append(f"{recipient} follows {rumor.candidate[2:]}" if rumor.finished else f"{recipient} is held")
     return lines

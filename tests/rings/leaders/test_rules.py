@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from dataclasses import replace
 from typing import Any
 
@@ -196,6 +197,44 @@ def test_time_to_step_down_counts_from_the_last_answer() -> None:
 
 def test_fenced_leader_needs_no_time_to_step_down() -> None:
     assert seconds_left(silent(1, 1), DETACHED, record=FENCING.record) == 0
+
+
+FENCES_ITSELF = silent(1, 1, fenced_after=5, **FAR)
+
+
+@pytest.mark.parametrize(
+    ("leader", "followers", "seconds"),
+    [
+        (FENCES_ITSELF, FOLLOWERS, 4),
+        (silent(1, 1, fenced_after=99), FOLLOWERS, STEP_DOWN - 1),
+        (FENCES_ITSELF, (FOLLOWERS[0], member(3)), STEP_DOWN - 1),
+        (FENCES_ITSELF, (FOLLOWERS[0], member(3, None)), STEP_DOWN - 1),
+        (FENCES_ITSELF, (*FOLLOWERS, ended(4, node="other")), 4),
+        (FENCES_ITSELF, (FOLLOWERS[0], new(3, WITHOUT_1, age=0)), STEP_DOWN - 1),
+        (FENCES_ITSELF, (FOLLOWERS[0], replace(FOLLOWERS[1], returned_at=NOW)), 5),
+        (replace(FENCES_ITSELF, min_fenced_after=9), FOLLOWERS, 8),
+        (FENCES_ITSELF, (FOLLOWERS[0], replace(FOLLOWERS[1], min_fenced_after=math.inf)), STEP_DOWN - 1),
+    ],
+    ids=[
+        "alone",
+        "slower than its Supervisor",
+        "a follower reaches it",
+        "a follower has not reported",
+        "a container has ended elsewhere",
+        "a follower was deleted by force",
+        "a follower has just left its side",
+        "its settings allow more",
+        "the settings turn it off",
+    ],
+)
+def test_leader_that_fences_itself_gets_less_time_only_if_it_is_alone(leader, followers, seconds) -> None:
+    assert seconds_left(leader, followers, suspected_since=NOW) == seconds
+
+
+@pytest.mark.parametrize("follower", [silent(4, 1), ended(4, **FAR)], ids=["silent", "may have restarted"])
+def test_leader_gets_its_time_to_step_down_while_a_follower_may_be_on_its_side(follower) -> None:
+    members = FENCES_ITSELF, *FOLLOWERS, follower
+    assert seconds_left(members[0], members[1:], suspected_since=NOW) == group(*members).step_down_seconds - 1
 
 
 def test_service_without_a_supervisor_cannot_step_down_and_is_awaited_like_a_lost_node() -> None:

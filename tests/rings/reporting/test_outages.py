@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from dataclasses import replace
 
 import pytest
@@ -12,7 +13,7 @@ from webhook.rings.gossip.reported_services import parse_loaded_service
 from webhook.rings.leaders.record import NO_RECORD, Copy, Followers, Record
 from webhook.rings.observation.supervisors import LiveSupervisor
 from webhook.rings.reporting.outages import find_outages
-from webhook.rings.reporting.service_state import from_text, summarize_services, to_text
+from webhook.rings.reporting.service_state import GroupSummary, from_text, summarize_services, to_text
 
 READY = {}
 FAILED = {"ready": False, "unready_since": NOW}
@@ -139,3 +140,25 @@ def test_redis_scaled_to_one_pod_is_an_outage_if_its_settings_require_a_follower
 
 def test_terminating_leader_does_not_date_the_missing_follower_of_its_successor() -> None:
     assert symptoms(SYNCHRONOUS, [LEADS | TERMINATING | FAILED, LEADS | {"ready_since": NOW}], 5) == []
+
+
+@pytest.mark.parametrize(("follower", "is_outage"), [(STARTING, True), (READY, False)])
+def test_redis_that_needs_a_follower_does_not_serve_during_the_first_copy_of_its_only_one(follower, is_outage):
+    pods = [numbered_pod(n, has_leader_topology=True, **fields) for n, fields in enumerate((LEADS, follower))]
+    summary = {"web.default": GroupSummary(needs_follower=True)}
+    assert bool(list(find_outages(pods, lambda _: {"web.default": REPLICAS}, lambda _: summary, NOW + 60))) == is_outage
+
+
+@pytest.mark.parametrize(
+    ("configuration", "seconds"),
+    [
+        ({}, 0),
+        ({"min-slaves-to-write": 1, "min-slaves-max-lag": False}, 12),
+        ({"min-replicas-to-write": "1", "min-replicas-max-lag": "30"}, 32),
+        ({"min-slaves-to-write": False}, math.inf),
+        ({"min-slaves-to-write": 1, "min-slaves-max-lag": "0"}, math.inf),
+        ({"min-slaves-to-write": 1, "min-slaves-max-lag": "9" * 5000}, math.inf),
+    ],
+)
+def test_settings_of_redis_say_how_long_an_isolated_leader_accepts_writes(configuration, seconds):
+    assert parse_loaded_service({"service_group": "redis.default", "cfg": configuration}).min_fenced_after == seconds

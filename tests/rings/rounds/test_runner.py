@@ -192,7 +192,7 @@ def test_leader_that_stays_unhealthy_is_replaced_once_an_hour(ring: Ring) -> Non
 def test_deleted_leader_leaves_its_service_and_is_then_replaced_without_an_election(ring: Ring) -> None:
     address = ring.leader_address()
     ring.change(address, terminating_or_finished=True)
-    assert not ring.sent(1), "it still has the label"
+    assert [message.kind for message in ring.sent(1)] == [MessageKind.KEEP_RUNNING], "it still has the label"
     assert not ring.heal().sent, "it has only just lost the label"
     ring.lab.run(HANDOVER_DELAY + STEP)
     assert [message.recipient.pod.address for message in ring.heal().sent] == [address]
@@ -200,7 +200,7 @@ def test_deleted_leader_leaves_its_service_and_is_then_replaced_without_an_elect
     former = ring.processes[address]
     assert leader(former) != former.identity == leader(*(p for p in ring.processes.values() if p is not former))
     result = ring.heal()
-    assert [message.kind for message in result.sent] == [MessageKind.FAILOVER, MessageKind.FAILOVER]
+    assert [message.kind for message in result.sent] == [MessageKind.KEEP_RUNNING, *[MessageKind.FAILOVER] * 2]
     terminating = ring.processes.pop(address)
     ring.lab.clock.after(1.0, terminating.terminate)
     for _ in range(200):
@@ -391,7 +391,7 @@ def test_handover_is_not_undone_by_a_late_rumor_about_the_former_leader(ring: Ri
         ring.lab.run(STEP)
     for process in others:
         ring.lab.tell(process, old_result)
-    assert {process.elections[process.group].leader for process in others} == {sent[0].subject.member_id}
+    assert {process.elections[process.group].leader for process in others} == {sent[-1].subject.member_id}
 
 
 def test_failover_is_not_undone_by_a_late_rumor_about_the_former_leader(ring: Ring) -> None:

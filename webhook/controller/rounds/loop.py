@@ -35,6 +35,8 @@ _MAX_RINGS_PER_SECOND = 10
 _DEBOUNCE_SECONDS, _DEBOUNCE_MEMBERS_PER_SECOND = 0.05, 500
 """Containers that start or end together are handled in one round. Large rings, whose rounds cost more, wait longer."""
 
+_ACTIONS_OF_STANDBY = {MessageKind.SERVICE_BIND: "bind repeated", MessageKind.SUSPICION: "suspicion passed on"}
+
 
 @dataclass(eq=False)
 class RoundLoop:
@@ -149,8 +151,8 @@ class RoundLoop:
         if not standby:
             self.on_round(ring, result)
         else:
-            for is_bind, count in Counter(message.kind is MessageKind.SERVICE_BIND for message in result.sent).items():
-                action = "bind repeated" if is_bind else "election held open"
+            actions = Counter(_ACTIONS_OF_STANDBY.get(message.kind, "election held open") for message in result.sent)
+            for action, count in actions.items():
                 self.log("info", f"{action} by a standby", ring=str(ring), members=count)
         self._sizes[ring] = len(pods)
         self._connections.update(ring, result.watched, result.unreachable)

@@ -88,7 +88,9 @@ def _describe_pre_stop(new: Mapping[str, Any], old: Mapping[str, Any]) -> list[s
         return []
     times = shutdown.sleep_and_timeout(hook)
     stops = f", then a shell script gives the service up to {times[1]} s to stop" if times else ""
-    return [f"sleep {lifecycle.sleep_seconds(hook)} s{stops}"]
+    handover = shutdown.sleep_and_wait(hook)
+    waits = f", and up to {handover[1]} s more while the pod hands over leadership" if handover else ""
+    return [f"sleep {lifecycle.sleep_seconds(hook)} s{waits}{stops}"]
 
 
 def _describe_volume(name: str, volumes: Mapping[str, Any]) -> str:

@@ -65,7 +65,8 @@ class LeaderGroup:
         if not self.active and self.facts.failed_nodes.isdisjoint(pod.node for pod in self.pods):
             return None
         if record.phase is Phase.WAITING:
-            wait = describe_wait(self.name, record, self.active, self._reachable(health))
+            now = self.facts.cluster.evidence.now
+            wait = describe_wait(self.name, record, self.active, self._reachable(health), now)
             return replace(wait, advice=RingCode.CONTROLLER_BLOCKED.advice) if self._has_blocked_pod(health) else wait
         is_overdue = self._is_change_overdue(health)
         if record.phase is Phase.HELD:

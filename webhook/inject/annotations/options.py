@@ -121,6 +121,15 @@ class Options:
         example="60",
         since="0.2",
     )
+    leader_fenced_after: int | None = option(
+        kinds.SECONDS,
+        "Seconds after which a leader that has lost all followers refuses writes by itself. The controller then "
+        "replaces an unreachable leader after this time, however large the ring is. Unset: it waits for the leader's "
+        "Supervisor to step down.",
+        becomes="label habitat.sh/leader-fenced-after",
+        example="12",
+        since="0.9",
+    )
     stateless: bool | None = option(
         kinds.BOOLEAN,
         "true: the leader group keeps no data. This turns off the protection of its data, and the warnings about it: "

@@ -1,13 +1,12 @@
-# The preStop hook of a pod that asks for time to stop, with habitat.sh/shutdown-timeout or a grace period above 30 s.
+# The last part of the preStop hook of a pod that asks for time to stop, with habitat.sh/shutdown-timeout or a grace
+# period above 30 s.
 #
 # After the kubelet's SIGTERM, the launcher kills the service within 8 s, whatever the pod has asked for. So this hook
 # stops the service first, with `hab svc unload`, which takes a timeout (testbed/supervisor.md#shutdown).
 #
-# TIMEOUT is the service's time to stop, and GRACE the pod's grace period, of which LEFT remains after the first sleep.
+# TIMEOUT is the service's time to stop, and GRACE the pod's grace period, of which LEFT remains at this point.
 # After UNRESPONSIVE seconds, the Supervisor counts as hung. `hab` gives up after the same time.
 
-# Keep serving until the pod has left its Services, and a leader has handed over.
-sleep __SLEEP__
 exec >/dev/null 2>&1
 read -r launcher </hab/launcher/PID
 

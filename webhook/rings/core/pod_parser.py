@@ -27,6 +27,7 @@ from webhook.inject.launch_script import SCRIPT_VOLUME
 from webhook.inject.membership import (
     APPOINTMENT_LABEL,
     DISCOVERY_LABEL,
+    FENCED_AFTER_LABEL,
     FOLLOWER_LABEL,
     JOINS_LABEL,
     LEADER_LABEL,
@@ -147,6 +148,7 @@ def ring_pod(pod: Mapping[str, Any]) -> RingPod:
         keeps_data=injection is not None and read_protection(pod, injection).keeps_data,
         data_volume=data_volume(spec, target, labels.get(SELECTOR, "")),
         unhealthy_after=_parse_int_label(labels.get(UNHEALTHY_AFTER_LABEL)),
+        fenced_after=_parse_int_label(labels.get(FENCED_AFTER_LABEL)),
         resource_version=int(metadata.get("resourceVersion") or 0),
     )
 

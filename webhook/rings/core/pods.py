@@ -189,6 +189,8 @@ class RingPod:
     data_volume: DataVolume | None = None
     unhealthy_after: float | None = None
     """The seconds after which an unhealthy leader is replaced, or None if it never is."""
+    fenced_after: float | None = None
+    """The seconds after which its service refuses writes as an isolated leader, or None if it declares none."""
     leader_label: str = ""
     """This is LEADS if Services select it as the leader, and otherwise empty."""
     has_stray_label: bool = False

@@ -6,6 +6,7 @@ testbed/supervisor.md#binds describes the responses.
 
 from __future__ import annotations
 
+import math
 import re
 from collections.abc import Collection, Container, Mapping
 from dataclasses import dataclass, field
@@ -27,6 +28,9 @@ _MAX_TEXT_LENGTH = 255
 _NAME = re.compile(r"[A-Za-z0-9_-]{1,63}")
 _MAJOR_VERSION = re.compile(r"([0-9])\.")
 _POSITIVE = re.compile(r"[1-9][0-9]*")
+_FOLLOWERS = ("slaves", "replicas")
+_REDIS_MAX_LAG_SECONDS, _REDIS_ROUNDING_SECONDS = 10, 2
+"""Redis compares whole seconds, once a second (src/replication.c, `refreshGoodSlavesCount`)."""
 _MAX_NUMBER = 2**63
 _MAX_PORT = 2**16
 
@@ -56,6 +60,8 @@ class LoadedService:
     """The major version of the Supervisor."""
     needs_follower: bool = False
     """Whether its configuration makes a leader without a follower refuse all writes."""
+    min_fenced_after: float = 0.0
+    """The seconds for which its configuration lets an isolated leader accept writes, or 0 if it does not say."""
     has_strict_binds: bool = True
     """Whether it starts only when all of its binds are satisfied."""
     has_init_hook: bool = False
@@ -110,6 +116,7 @@ def parse_loaded_service(service: Mapping[str, Any]) -> LoadedService | None:
         digest,
         supervisor=int(major[1]) if major else None,
         needs_follower=_needs_follower(configuration),
+        min_fenced_after=_min_fenced_after(configuration),
         has_strict_binds=service.get("binding_mode") != "relaxed",
         has_init_hook="init" in hooks,
         has_file_hook="file_updated" in hooks,
@@ -123,8 +130,18 @@ def _needs_follower(configuration: Mapping[str, Any]) -> bool:
     return any(
         _POSITIVE.fullmatch(str(configuration.get(f"min-{followers}-to-write")))
         and str(configuration.get(f"min-{followers}-max-lag")) != "0"
-        for followers in ("slaves", "replicas")
+        for followers in _FOLLOWERS
     )
+
+
+def _min_fenced_after(configuration: Mapping[str, Any]) -> float:
+    """Read the same settings. The public plan leaves a setting out of Redis' file if it is false."""
+    if not any(f"min-{followers}-to-write" in configuration for followers in _FOLLOWERS):
+        return 0.0
+    lags = [str(lag) for followers in _FOLLOWERS if (lag := configuration.get(f"min-{followers}-max-lag"))]
+    if not _needs_follower(configuration) or not all(len(lag) < 10 and _POSITIVE.fullmatch(lag) for lag in lags):
+        return math.inf
+    return max(map(int, lags), default=_REDIS_MAX_LAG_SECONDS) + _REDIS_ROUNDING_SECONDS
 
 
 def parse_groups(

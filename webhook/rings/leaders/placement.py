@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 from webhook.rings.core.pods import RingPod
 
@@ -14,6 +14,10 @@ def majority_node(pods: Iterable[RingPod]) -> str | None:
     If that node fails, the other members cannot elect a leader. Terminating pods do not count, and a group of one pod
     has no such node, because no placement can protect it.
     """
-    members = [pod for pod in pods if not pod.terminating_or_finished]
-    nodes = Counter(pod.node for pod in members if pod.node)
-    return next((node for node, count in nodes.items() if count > max(1, len(members) // 2)), None)
+    return majority_place([pod.node for pod in pods if not pod.terminating_or_finished])
+
+
+def majority_place(places: Sequence[str]) -> str | None:
+    """Return the node or the zone of more than half of the members, given that of each, or "" if it has none."""
+    counts = Counter(filter(None, places))
+    return next((place for place, count in counts.items() if count > max(1, len(places) // 2)), None)

@@ -6,6 +6,7 @@ these functions before it acts. The fault checker (testbed/rings/faults) judges 
 
 from __future__ import annotations
 
+import math
 from collections.abc import Sequence
 
 from webhook.common.findings.links import DOCS_URL
@@ -125,7 +126,7 @@ def is_fenced(group: Group, record: Record, leader: Member) -> bool:
 
 
 def time_to_step_down(group: Group, state: GroupState, leader: Member) -> float:
-    """Rule 3, for an unreachable leader. Return the seconds until it has noticed that it has no quorum.
+    """Rule 3, for an unreachable leader. Return the seconds until it has stepped down, or has fenced itself.
 
     The wait begins when the leader loses its members. The controller cannot see that moment, so it estimates it:
 
@@ -138,6 +139,7 @@ def time_to_step_down(group: Group, state: GroupState, leader: Member) -> float:
     service keeps its role for up to 1.5 s, or until a running hook has ended.
 
     The wait protects a service that refuses writes during an election. The controller cannot know whether one does.
+    It ends sooner for a service that is declared to refuse writes without its followers.
 
     A service whose Supervisor is down cannot step down at all. The launcher restarts that Supervisor or stops the
     service, and otherwise the liveness probe ends the container.
@@ -152,7 +154,23 @@ def time_to_step_down(group: Group, state: GroupState, leader: Member) -> float:
         # No suspicion takes that long, so the members have lost it later, and may have noticed that at once.
         is_separate_failure = suspected_since - since > timings.ISOLATION
         since = max(since, suspected_since - (timings.FIRST_SUSPICION if is_separate_failure else timings.SUSPICION))
-    return max(0.0, since + group.step_down_seconds - group.now)
+    return max(0.0, min(since + group.step_down_seconds, _fences_itself_at(group, state.record, since)) - group.now)
+
+
+def _fences_itself_at(group: Group, record: Record, lost_at: float) -> float:
+    """Return when a leader refuses writes that has lost its members at some time, or infinity if it may never do so.
+
+    One follower on its side is enough for it to continue. So each member that it has known must report that it has
+    lost the leader, too. A member that is back from the same cut may have replicated until then.
+    """
+    leader = group.running_leader(record)
+    others = [m for m in group.members if m is not leader and (m.may_run or _may_have_restarted(group, m))]
+    is_alone = all(member.report and not member.reaches(leader) for member in others)
+    are_all_found = sum(member.pod.created <= lost_at for member in others) >= record.voters - 1
+    if leader.pod.fenced_after is None or not is_alone or not are_all_found:
+        return math.inf
+    seconds = max(leader.pod.fenced_after, *(member.min_fenced_after for member in group.members))
+    return max([lost_at, *(member.returned_at for member in others)]) + seconds
 
 
 def has_stepped_down(group: Group, former: Member, notified_at: float | None = None) -> bool:

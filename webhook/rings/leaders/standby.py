@@ -1,10 +1,10 @@
-"""Decide what a controller without the Lease does for a group. It only holds elections open."""
+"""Decide what a controller without the Lease does for a group. It holds elections, and passes on suspicions."""
 
 from __future__ import annotations
 
 from webhook.rings.leaders import rules
 from webhook.rings.leaders.data import in_sync
-from webhook.rings.leaders.effects import messages
+from webhook.rings.leaders.effects import messages, suspicion
 from webhook.rings.leaders.evidence.group import Group
 from webhook.rings.leaders.record import NO_RECORD, Obstacle, Record
 from webhook.rings.leaders.state import Leadership
@@ -12,12 +12,13 @@ from webhook.rings.messages import Message
 
 
 def stand_by(group: Group, record: Record) -> Leadership:
-    """Return the holds that a group needs, and whether it is safe without another round."""
+    """Return the messages that a group needs, and whether it is safe without another round."""
     if group.members_elect or (record is NO_RECORD and not rules.has_data_in_old_pods(group)):
         return Leadership(settled=True)
     holds = _needed_holds(group, record)
     is_safe = _is_held(group) or (_is_led(group, record) and not holds)
-    return Leadership(messages=holds, settled=is_safe and not _has_starting_member(group))
+    sent = [*suspicion.about_lost_leader(group, record), *holds]
+    return Leadership(messages=sent, settled=is_safe and not _has_starting_member(group))
 
 
 def _needed_holds(group: Group, record: Record) -> list[Message]:

@@ -90,6 +90,9 @@ FIRST_COPY, EMPTY_COPY = 600.0, 20.0
 HELD = 10.0
 """A group that no member may lead for this long is reported as waiting."""
 
+PLANNED_CHANGE = 300.0
+"""After a leader was deleted, the pods get this long to start before a person is told how to give up data."""
+
 RETRY = 30.0
 """A handover or the repair of a role that has failed is tried again after this time."""
 

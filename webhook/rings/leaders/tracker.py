@@ -188,6 +188,7 @@ class LeaderTracker:
                 ended=observed.ended,
                 ring_size=ring_size,
                 ring=answering,
+                ring_pods=observed.pods,
                 stored_voters=self._stored_record(stored, name).voters,
                 has_key=all(map(self.registry.client.can_send, group_pods)),
             )
@@ -212,6 +213,7 @@ class LeaderTracker:
             known.is_down,
             known.adoption,
             known.returned_at,
+            known.min_fenced_after,
         )
 
 

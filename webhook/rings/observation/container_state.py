@@ -59,6 +59,8 @@ class ContainerState:
     retry_at: float = 0.0
     member_id: str = ""
     """The id with which the Supervisor answered last, or a placeholder if another one may have replaced it."""
+    min_fenced_after: float = 0.0
+    """That field of the service with which it answered last."""
     failing_since: float | None = None
     """When the first probe failed after the last response."""
     returned_at: float = 0.0
@@ -109,6 +111,7 @@ class ContainerState:
             self._record_process(identity.process)
         self.identity, self.member_id, self.failing_since, self.has_ended = identity, identity.member_id, None, False
         self.is_outlived = False
+        self.min_fenced_after = identity.service.min_fenced_after if identity.service else self.min_fenced_after
         self.crashes.record(identity.crashes, now)
         if self.reconfiguration:
             self.reconfiguration.record(identity, now)

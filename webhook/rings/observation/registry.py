@@ -40,6 +40,7 @@ class LastKnown:
     """Whether the Supervisor refuses connections, while its service may still run."""
     adoption: Adoption | None = None
     returned_at: float = 0.0
+    min_fenced_after: float = 0.0
 
 
 @dataclass(slots=True)
@@ -266,6 +267,7 @@ class SupervisorRegistry:
             container.is_down,
             container.role.adoption,
             container.returned_at,
+            container.min_fenced_after,
         )
 
     @property

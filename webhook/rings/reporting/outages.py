@@ -168,7 +168,7 @@ def _may_confirm(followers: Sequence[RingPod], record: Record) -> bool:
     """
     if record.fencing and len(record.in_sync) == 1 and record.followers is not Followers.PASSIVE:
         return any(pod.ready for pod in followers)
-    if record.lacks_follower:
+    if len(record.in_sync) == 1 and record.followers is Followers.REPLICAS:
         return any(pod.has_been_ready if record.behind else pod.ready for pod in followers)
     return any(pod.running_since for pod in followers)
 

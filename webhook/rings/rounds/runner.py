@@ -24,6 +24,7 @@ from webhook.rings.observation.ports import PortChecker
 from webhook.rings.observation.registry import SupervisorRegistry
 from webhook.rings.observation.supervisors import Observation, by_group
 from webhook.rings.rounds.deliveries import Delivered, Deliveries
+from webhook.rings.rounds.first_requests import FirstRequests
 from webhook.rings.rounds.observer import Observer
 from webhook.rings.rounds.result import RoundResult
 from webhook.rings.rounds.schedule import ProbeSchedule
@@ -33,7 +34,7 @@ _MAX_WATCHED_PER_GROUP = 8
 
 
 class RoundRunner:
-    """Runs the rounds of one ring. Only holds and repeated binds are sent while `allowed` returns False."""
+    """Runs the rounds of one ring. Only messages that decide nothing are sent while `allowed` returns False."""
 
     def __init__(
         self,
@@ -53,6 +54,7 @@ class RoundRunner:
         self._leaders = LeaderTracker(self._registry, cluster or Cluster(), handover_delay)
         # These parts take the steps of a round.
         self._schedule = ProbeSchedule(self._leaders.votes)
+        self._first_requests = FirstRequests(self._registry)
         self._observer = Observer(self._registry, containers, self._schedule)
         self._sender = MessageSender(self._registry, containers, self._history, allowed)
         self._deliverer = Deliverer(self._registry, find_service)
@@ -79,7 +81,9 @@ class RoundRunner:
         elections open, and `repeats_binds` if no controller seems to be active.
         """
         self.last_round_at = now
-        observed = self._observer.observe(list(pods), disconnected or {}, now)
+        pods = list(pods)
+        self._first_requests.send(pods, now)
+        observed = self._observer.observe(pods, disconnected or {}, now)
         members = observed.of_members()
         leadership = (self._leaders.stand_by if standby else self._leaders.decide)(members, records, now)
         # Elections come first, so that they are held before new members meet each other.

@@ -22,6 +22,8 @@ from webhook.rings.observation.supervisors import LiveSupervisor
 _MAX_MESSAGES_PER_ROUND = 64
 """A large ring whose pods all start at once takes several rounds."""
 
+_DECIDE_NOTHING = (MessageKind.HOLD, MessageKind.SUSPICION)
+
 _Identities = Mapping[RingPod, SupervisorIdentity | ProbeError]
 
 Postpone = Callable[[Message, SupervisorIdentity], bool]
@@ -34,7 +36,7 @@ def never(_message: Message, _identity: SupervisorIdentity) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class MessageSender:
-    """Sends all messages to one ring. A hold decides nothing, so only the others need `allowed` to return True."""
+    """Sends all messages to one ring. Those that decide something need `allowed` to return True."""
 
     registry: SupervisorRegistry
     containers: ContainerHistory
@@ -81,7 +83,7 @@ class MessageSender:
         """Send messages to one recipient, until one fails. Return those that were delivered, and the error."""
         delivered: list[Message] = []
         for message in messages:
-            if message.kind is MessageKind.HOLD or self.allowed():
+            if message.kind in _DECIDE_NOTHING or self.allowed():
                 if error := self.registry.client.send(message.recipient.pod, *message.rumors):
                     return delivered, error
                 delivered.append(message)

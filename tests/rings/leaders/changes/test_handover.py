@@ -83,7 +83,7 @@ def test_deleted_leader_does_not_wait_for_a_successor_that_is_behind() -> None:
     leader = at_position(9, terminating_or_finished=True)
     begun = decide(group(leader, *FOLLOWERS), state())
     waiting = decide(group(leader, *FOLLOWERS, after=HANDOVER_DELAY / 2), begun.state)
-    assert sent(waiting) == ["1 follows 2"]
+    assert sent(waiting) == ["1 keeps running", "1 follows 2"]
 
 
 def test_leader_of_a_synchronous_group_keeps_its_label_until_it_has_stepped_down() -> None:

@@ -1,11 +1,13 @@
-"""Test since when the record says that a group has not served."""
+"""Test since when the record says that a group has not served, and what a person is advised to do."""
 
 import pytest
 
+from testbed.rings.model.client import pod
 from testbed.rings.model.pods import NOW
 from tests.rings.leaders.groups import group, leading, member, state
-from webhook.rings.leaders.effects.waiting import changing_since
-from webhook.rings.leaders.record import Followers
+from webhook.rings.leaders.effects.waiting import changing_since, describe_wait
+from webhook.rings.leaders.record import Followers, Obstacle
+from webhook.rings.leaders.timings import PLANNED_CHANGE
 
 
 @pytest.mark.parametrize(
@@ -20,3 +22,22 @@ from webhook.rings.leaders.record import Followers
 )
 def test_synchronous_leader_serves_only_with_a_follower_in_sync(before, since):
     assert changing_since(group(leading(), member(2, ready=False)), before.record, before.record) == since
+
+
+@pytest.mark.parametrize("obstacle", [Obstacle.NO_MAJORITY, Obstacle.NO_DATA, Obstacle.LAST_WRITE_UNKNOWN])
+@pytest.mark.parametrize(
+    ("missing", "seconds", "advises_force"),
+    [
+        ([pod(3)], 20, False),
+        ([pod(1, terminating_or_finished=True), pod(3)], 20, False),
+        ([pod(3)], PLANNED_CHANGE, True),
+        ([pod(3, node_lost=True)], 20, True),
+        ([pod(1), pod(3)], 20, True),
+        ([], 20, True),
+    ],
+    ids=["drained", "terminating", "for too long", "lost node", "leader not deleted", "no pod is missing"],
+)
+def test_force_is_not_advised_during_a_drain(obstacle, missing, seconds, advises_force):
+    record = state(obstacle=obstacle, changing_since=NOW - seconds).record
+    wait = describe_wait("web.default", record, [pod(2), *missing], [pod(2)], NOW)
+    assert ("--force" in wait.advice) == advises_force

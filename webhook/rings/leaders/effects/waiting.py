@@ -10,19 +10,26 @@ from webhook.common.findings.model import Finding
 from webhook.common.findings.ring_codes import RingCode
 from webhook.common.text import join_names
 from webhook.rings.core.pods import RingPod, full_name
+from webhook.rings.leaders import timings
 from webhook.rings.leaders.evidence import status
 from webhook.rings.leaders.evidence.group import Group
 from webhook.rings.leaders.record import Obstacle, Origin, Phase, Record
 from webhook.rings.leaders.state import Notice
 
 _RESTORE_URL = f"{DOCS_URL}/runbook.md#restore-a-namespace-with-velero"
+_PLANNED_ADVICE = (
+    "The leader's pod was deleted, as in a drain or a rollout, and other pods are slow or starting. The group "
+    f"continues when they respond. If it still waits after {timings.PLANNED_CHANGE / 60:.0f} minutes, "
+    "`habitat-webhook status` names a way out."
+)
 
 
 def notice(group: Group, before: Record, after: Record) -> Notice | None:
     """Return the Warning for a group that has begun to wait, or waits for something else now."""
     if after.phase is not Phase.WAITING or (before.phase, before.obstacle) == (after.phase, after.obstacle):
         return None
-    wait = describe_wait(group.name, after, [m.pod for m in group.members], [m.pod for m in group.candidates])
+    pods, reachable = [member.pod for member in group.members], [member.pod for member in group.candidates]
+    wait = describe_wait(group.name, after, pods, reachable, group.now)
     return Notice(wait.kind, f"{wait.message}. {wait.advice}")
 
 
@@ -38,7 +45,9 @@ def changing_since(group: Group, before: Record, after: Record) -> float:
     return before.changing_since or group.now // 1
 
 
-def describe_wait(name: str, record: Record, pods: Sequence[RingPod], reachable: Sequence[RingPod]) -> Finding:
+def describe_wait(
+    name: str, record: Record, pods: Sequence[RingPod], reachable: Sequence[RingPod], now: float
+) -> Finding:
     """Return the finding about a group in the phase Waiting. `reachable` are those of its pods that could lead."""
     affected = tuple(full_name(pod) for pod in pods)
     if record.obstacle is Obstacle.DATA_ELSEWHERE and record.moved_from and pods:
@@ -64,6 +73,8 @@ def describe_wait(name: str, record: Record, pods: Sequence[RingPod], reachable:
         return Finding(kind, f"{message}. {serving.name} still leads", affected)
     if not reachable:
         return Finding(kind, message, affected)
+    if _may_be_planned(record, pods, reachable, now):
+        return Finding(kind, message, affected, advice=_PLANNED_ADVICE)
     newest_first = [copy.claim or copy.uid for copy in (*record.in_sync, *record.behind)]
 
     def age_of_data(pod: RingPod) -> tuple[int, str]:
@@ -73,6 +84,14 @@ def describe_wait(name: str, record: Record, pods: Sequence[RingPod], reachable:
     command = force_command(min(reachable, key=age_of_data))
     advice = f"{kind.advice} To continue without them, and lose what only they have, run: {command}"
     return Finding(kind, message, affected, advice=advice)
+
+
+def _may_be_planned(record: Record, pods: Sequence[RingPod], reachable: Sequence[RingPod], now: float) -> bool:
+    """Return whether the leader's pod was just deleted, and the missing members are probably slow or starting."""
+    staying = {pod.uid for pod in pods if not pod.terminating_or_finished}
+    was_deleted = record.leader is not None and record.leader.uid not in staying
+    is_expected = bool(staying - {pod.uid for pod in reachable}) and not any(map(status.is_on_lost_node, pods))
+    return was_deleted and is_expected and now - record.changing_since < timings.PLANNED_CHANGE
 
 
 def _advice_for_restore(record: Record, pod: RingPod) -> str:

@@ -45,6 +45,7 @@ class Group:
     """Whether the controller can send messages, because the ring has no key or the controller knows it."""
     ring: Mapping[str, LiveSupervisor] = field(default_factory=dict)
     """The Supervisors of all groups in the ring that answer, by pod uid."""
+    ring_pods: Sequence[RingPod] = ()
     stored_voters: int = 0
     """The field `voters` of the record that the API server has."""
     predecessor: Predecessor | None = None

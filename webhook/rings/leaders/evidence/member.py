@@ -36,6 +36,8 @@ class Member:
     """This is set if its Supervisor has restarted, and has run no hook for the service since."""
     returned_at: float = 0.0
     """When its pod first answered again after a long silence."""
+    min_fenced_after: float = 0.0
+    """The time that its last known configuration sets against habitat.sh/leader-fenced-after."""
 
     # -- What its Supervisor reports ----------------------------------------------------------------------------------
     @cached_property

@@ -54,3 +54,12 @@ def container_changed_at(pod: RingPod) -> float:
 def claim_of(pod: RingPod) -> str:
     """Return the name of the PersistentVolumeClaim with the pod's data, or "" if it has none."""
     return pod.data_volume.claim if pod.data_volume else ""
+
+
+def seems_healthy(pod: RingPod) -> bool:
+    """Return whether the pod is Ready and stays. That is also true for up to a minute after its node has died."""
+    return pod.live and pod.ready
+
+
+def is_on_lost_node(pod: RingPod) -> bool:
+    return pod.node_lost

@@ -1,0 +1,43 @@
+"""Ask a deleted leader to keep running, before a round has probed anything (`leaders/effects/keep_running.py`).
+
+The request has to arrive while the pod's hook still sleeps. On busy nodes, the probes of one round can take longer, and
+the Lease may be moving. So a standby sends this request, too. It decides nothing, and the active controller withdraws
+it if there is nothing to wait for.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+
+from webhook.rings.core.pods import RingPod, leader_groups
+from webhook.rings.leaders.effects import keep_running
+from webhook.rings.observation.registry import SupervisorRegistry
+
+
+@dataclass(slots=True)
+class FirstRequests:
+    """Sends one request to each deleted leader of a ring."""
+
+    registry: SupervisorRegistry
+    _delivered: set[str] = field(default_factory=set)
+    """The uids of those leaders that have it."""
+
+    def send(self, pods: Sequence[RingPod], now: float) -> None:
+        leaders = [pod for group in leader_groups(pods).values() for pod in group if _may_hand_over(pod, group)]
+        self._delivered &= {pod.uid for pod in leaders}
+        known = {pod.uid: self.registry.last_known(pod.uid) for pod in leaders if pod.uid not in self._delivered}
+        due = [pod for pod in leaders if pod.uid in known and known[pod.uid].member_id]
+
+        def deliver(pod: RingPod) -> bool:
+            # The time is above the term of each earlier request, which only a probe would show.
+            rumor = keep_running.request(pod.service_group, known[pod.uid].member_id, int(now))
+            return self.registry.client.send(pod, rumor) is None
+
+        results = self.registry.map_pods(deliver, due)
+        self._delivered.update(pod.uid for pod, is_delivered in zip(due, results, strict=True) if is_delivered)
+
+
+def _may_hand_over(pod: RingPod, group: Sequence[RingPod]) -> bool:
+    is_deleted = pod.terminating_or_finished and pod.running_since is not None and not pod.node_lost
+    return is_deleted and bool(pod.leader_label) and any(other.live and other.ready for other in group)
