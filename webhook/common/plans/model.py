@@ -43,6 +43,16 @@ class DurableFormat(Setting, frozen=True, kw_only=True):
     """The section of the manual that says how to convert existing data."""
 
 
+class SelfFencing(_Table, frozen=True, kw_only=True):
+    """When the service refuses writes as an isolated leader. `new` declares that in habitat.sh/leader-fenced-after."""
+
+    seconds: int
+    setting: str
+    """The setting with the number of followers that a write needs."""
+    unless_settings: Sequence[str] = ()
+    """With one of these, the time is not known."""
+
+
 class Password(_Table, frozen=True, kw_only=True, eq=False):
     """A password that `new` generates and prints in a Secret, unless the user sets one of its settings."""
 
@@ -208,6 +218,7 @@ class Plan(_Table, frozen=True, kw_only=True):
     password_settings: Sequence[str] = ()
     """The settings that have a password under the package's own hooks."""
     durable_format: DurableFormat | None = None
+    self_fencing: SelfFencing | None = None
     leader: Setup = field(default_factory=Setup)
 
     def covers(self, version: str) -> bool:

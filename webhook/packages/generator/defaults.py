@@ -28,6 +28,7 @@ from webhook.inject.annotations.config_from_env import setting_keys
 from webhook.packages.generator.clustered import check_secrets, check_shape, shape_annotations, with_members
 from webhook.packages.generator.existing import Existing, StoredWorkload
 from webhook.packages.generator.headless_service import prints_headless_service
+from webhook.packages.generator.maintenance import with_maintenance
 from webhook.packages.generator.manifest import is_printed_probe
 from webhook.packages.generator.model import FROM_VARIABLE, WorkloadOptions, bind_names, named_ports
 from webhook.packages.generator.mounts import HOOKS_FOLDER, SHARED_MEMORY_FOLDER, SHARED_MEMORY_VOLUME
@@ -76,6 +77,7 @@ def complete(
     workload = with_passwords(description, with_settings(workload, existing), existing)
     check_data_format(workload, existing)
     check_secrets(workload, existing)
+    workload = with_maintenance(workload, flags, existing)
     has_own_probe = _has_own_probe(running)
     return description, replace(
         workload,

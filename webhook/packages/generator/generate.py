@@ -68,5 +68,6 @@ def _depends_on(existing: Existing, description: Description, flags: WorkloadOpt
     elsewhere = Existing(service=existing.service)
     if existing.is_new and manifest.workload.is_recommended:
         elsewhere = replace(elsewhere, doubt="", limited_resources=existing.limited_resources)
+    flags = replace(flags, takes_new_defaults=manifest.workload.takes_new_defaults)
     # A generated password differs, too, and is right only where no Secret has one.
     return manifest.text != render_manifest(*complete(description, flags, elsewhere))

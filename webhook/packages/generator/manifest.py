@@ -346,6 +346,8 @@ def _disruption_budget(workload: WorkloadOptions) -> Iterator[str]:
     yield from _metadata(workload, name)
     yield "spec:"
     yield "  maxUnavailable: 1"
+    if workload.evicts_unready:
+        yield "  unhealthyPodEvictionPolicy: AlwaysAllow  # a broken pod does not block a drain"
     yield "  selector:"
     yield f"    matchLabels: {{app: {name}}}"
 

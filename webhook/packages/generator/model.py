@@ -103,6 +103,12 @@ class WorkloadOptions:
     """The seconds to stop that the package asks for, unless the running workload has its own time."""
     plan_annotations: Mapping[str, str] = field(default_factory=dict)
     """The annotations of `setup`, with the values that the running workload has."""
+    takes_new_defaults: bool = False
+    """Whether the workload gets the next two although it does not have them yet."""
+    fenced_after: int | None = None
+    """The value of habitat.sh/leader-fenced-after."""
+    evicts_unready: bool = False
+    """Whether its disruption budget always allows the eviction of a pod that is not Ready."""
     has_own_probe: bool = False
     """Whether the running workload has a readiness probe that `new` has not printed."""
     resources: Mapping[str, Any] = field(default_factory=dict)

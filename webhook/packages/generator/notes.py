@@ -12,6 +12,7 @@ from webhook.packages.generator.clustered import cluster_notes
 from webhook.packages.generator.data_notes import data_notes
 from webhook.packages.generator.existing import USER_TOML, Existing
 from webhook.packages.generator.headless_service import missing_port_notes
+from webhook.packages.generator.maintenance import maintenance_notes
 from webhook.packages.generator.model import WorkloadOptions, has_unknown_port_setting
 from webhook.packages.generator.presets import preset_notes
 from webhook.packages.generator.resources import memory_notes, request_notes
@@ -37,6 +38,7 @@ def remaining_steps(
     yield from var_notes(description, workload, existing)
     yield from _volume_notes(workload, existing)
     yield from preset_notes(workload, existing)
+    yield from maintenance_notes(workload, existing)
     if is_offline and not workload.license:
         yield "the pods start only if you accept Chef's license: add --accept-license"
     yield from request_notes(description, workload, existing)

@@ -32,6 +32,7 @@ from webhook.packages.generator.fields import (
     join_object,
     split_object,
 )
+from webhook.packages.generator.maintenance import FENCED_AFTER
 from webhook.packages.generator.manifest import is_printed_probe
 from webhook.packages.generator.model import WorkloadOptions, named_ports
 from webhook.packages.generator.mounts import HOOKS_FOLDER
@@ -113,6 +114,8 @@ def _command_fields(
     yield from ((*container, "env", name) for name in outdated_variables(workload, running))
     yield from map(_option, ("service", "group", "topology", "bind", "config-secret"))
     yield from (path for path in (_option("package"), _option("data-volume")) if path in printed)
+    if workload.plan.self_fencing and running.option(FENCED_AFTER) == str(workload.plan.self_fencing.seconds):
+        yield _option(FENCED_AFTER)
     architecture = (*POD, "nodeSelector", "kubernetes.io/arch")
     if architecture in printed or live.get(architecture) == "arm64":
         yield architecture

@@ -13,6 +13,7 @@ from webhook.common.manifests.write import entry_lines
 from webhook.common.objects.image_reference import ImageReference, release_number
 from webhook.common.text import PROGRAM, escape_controls, truncate
 from webhook.packages.generator.existing import RECOMMENDED
+from webhook.packages.generator.maintenance import FENCED_AFTER
 from webhook.packages.generator.model import (
     WorkloadOptions,
     bind_names,
@@ -49,6 +50,9 @@ def annotation_lines(description: Description, workload: WorkloadOptions) -> Ite
         reason = "seconds to save its data when a new leader restarts the service"
         yield f'habitat.sh/shutdown-timeout: "{seconds}"  # {reason}'
         yield from _restart_delay(workload)
+        if workload.fenced_after:
+            reason = "seconds after which a leader that has lost its followers refuses writes"
+            yield f'habitat.sh/{FENCED_AFTER}: "{workload.fenced_after}"  # {reason}'
     elif workload.shutdown_timeout:
         reason = "the pod stops as its package declares" if description.shutdown_timeout else _CHILD_COMMENT
         yield f'habitat.sh/shutdown-timeout: "{workload.shutdown_timeout}"  # {reason}'
