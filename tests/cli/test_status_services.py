@@ -29,7 +29,7 @@ OWN_COMMAND = {"readinessProbe": {"exec": {"command": ["/has-caught-up"]}}}
 VOUCHED = {"checks_replication": "true"}
 STARTED = "redis.default(SV): Starting service as user=hab, group=hab"
 CRASH_LOOP = GroupSummary(crashing=CrashingPods(NameSample(1, ("redis-0",)), "run", 6))
-BUDGET = {"metadata": {"namespace": "shop"}, "spec": {"selector": {"matchLabels": {"app": "redis"}}}}
+BUDGET = {"metadata": {"namespace": "shop", "name": "redis"}, "spec": {"selector": {"matchLabels": {"app": "redis"}}}}
 
 
 def ago(seconds: float) -> str:
@@ -297,7 +297,12 @@ def test_findings_are_the_same_after_istio_has_rewritten_the_probes(manifest, re
         (("suitability",), VOUCHED, [BUDGET], ["DataAtRisk"]),
         (("health-check",), {}, [BUDGET], ["DataAtRisk"]),
         (("health-check",), VOUCHED, [BUDGET | {"spec": {}}], ["NoDisruptionBudget"]),
-        (("health-check",), VOUCHED, [BUDGET | {"metadata": {"namespace": "other"}}], ["NoDisruptionBudget"]),
+        (
+            ("health-check",),
+            VOUCHED,
+            [BUDGET | {"metadata": {"namespace": "other", "name": "redis"}}],
+            ["NoDisruptionBudget"],
+        ),
     ],
 )
 def test_leader_group_that_can_lose_data_gets_notes(

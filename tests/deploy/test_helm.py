@@ -190,3 +190,21 @@ def test_rollback_to_a_list_with_a_namespace_that_is_gone_works_as_documented(re
     run(cluster, "upgrade-uninstall.md", "Roll back when a namespace is gone", revision=1)
     assert cluster.kubectl("get", "deployments", "-n", NAMESPACE, "-o", "wide").count(":good") == 2
     check_roles(cluster, Severity.OK)
+
+
+@pytest.mark.parametrize(
+    ("budget", "is_blocking"),
+    [
+        ("maxUnavailable=1", False),
+        ("maxUnavailable=0", True),
+        ("maxUnavailable=0%", True),
+        ("minAvailable=1", False),
+        ("minAvailable=2", True),
+        ("minAvailable=50%", False),
+        ("minAvailable=51%", True),
+    ],
+)
+def test_chart_warns_about_a_budget_that_allows_no_eviction(budget: str, is_blocking: bool, cluster) -> None:
+    arguments = ("--dry-run=client", f"--namespace={NAMESPACE}", f"--set=controller.podDisruptionBudget.{budget}")
+    notes = helm("install", "budgets", str(CHART), *arguments, kubeconfig=cluster.kubeconfig).partition("\nNOTES:")[2]
+    assert ("controller.podDisruptionBudget allows no" in notes, "serve.podDis" in notes) == (is_blocking, False)

@@ -250,6 +250,20 @@ readinessProbe:
   failureThreshold: 2
 {{- end }}
 
+{{/* "true" if the PodDisruptionBudget of a role allows no eviction. Kubernetes rounds a percentage up. */}}
+{{- define "habitat-webhook.blocksDrains" -}}
+{{- $replicas := int .replicas -}}
+{{- $minAvailable := toString .podDisruptionBudget.minAvailable -}}
+{{- $needed := $minAvailable | trimSuffix "%" | int -}}
+{{- if hasSuffix "%" $minAvailable -}}
+{{- $needed = div (add (mul $needed $replicas) 99) 100 -}}
+{{- end -}}
+{{- $allowsNone := has (toString .podDisruptionBudget.maxUnavailable) (list "0" "0%") -}}
+{{- if and .podDisruptionBudget.enabled (gt $replicas 1) (or $allowsNone (ge (int $needed) $replicas)) -}}
+true
+{{- end -}}
+{{- end -}}
+
 {{/* A PodDisruptionBudget, if there are two or more pods. Unhealthy ones can always be evicted. */}}
 {{- define "habitat-webhook.budget" -}}
 {{- $budget := .role.podDisruptionBudget -}}

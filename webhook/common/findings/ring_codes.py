@@ -16,6 +16,7 @@ _CLOSE_GATEWAY = f"{DOCS_URL}/security.md#close-the-gateway"
 _SUPPLY_EXPORTS = f"{DOCS_URL}/binds.md#supply-exports"
 _OLD_RINGS = f"{DOCS_URL}/rings.md#old-rings"
 _REPLICATION = f"{DOCS_URL}/replication.md#check-replication"
+_MAINTENANCE = f"{DOCS_URL}/node-maintenance.md"
 _LOSES_DATA = f"That loses all data that is not on claims. See {DOCS_URL}/ring-keys.md#rings-without-a-key"
 _IF_STATELESS = 'If the group keeps no data, set habitat.sh/stateless: "true", which turns off the protection of data.'
 
@@ -205,11 +206,18 @@ class RingCode(FindingKind, Enum):
     MAJORITY_ON_ONE_NODE = (
         "MajorityOnOneNode",
         Severity.NOTE,
-        "One node runs most pods of a leader group. If that node fails, the other members cannot elect a leader.",
+        "One node runs most pods of a leader group or a cluster. If that node fails, the others cannot elect a leader.",
         (
             "If the new pod returns to that node, add topologySpreadConstraints for kubernetes.io/hostname, and check "
             "that its volume can move."
         ),
+    )
+    MAJORITY_IN_ONE_ZONE = (
+        "MajorityInOneZone",
+        Severity.NOTE,
+        "One zone has most pods of a leader group or a cluster. If that zone fails, the others cannot elect a leader.",
+        f"Spread the pods over the zones: {_MAINTENANCE}#zones",
+        Trait.STATUS_ONLY,
     )
     CRASH_LOOP = (
         "ServiceCrashLoop",
@@ -418,6 +426,29 @@ class RingCode(FindingKind, Enum):
         Severity.NOTE,
         "No PodDisruptionBudget selects the pods of a leader group or a cluster, so drains can stop them all at once.",
         f"Create a PodDisruptionBudget with maxUnavailable: 1 that selects these pods. {_IF_STATELESS}",
+    )
+    DRAIN_BLOCKED = (
+        "DrainBlocked",
+        Severity.NOTE,
+        (
+            "A drain would never finish, because a PodDisruptionBudget allows no eviction of a pod, or several budgets "
+            "select the pod."
+        ),
+        "Give each pod one budget that selects its whole workload, and repair pods that are not Ready.",
+        Trait.STATUS_ONLY,
+    )
+    KARPENTER_DELETES_DATA = (
+        "KarpenterDeletesData",
+        Severity.NOTE,
+        (
+            "A pod keeps its data on an injected emptyDir. The cluster autoscaler leaves the node of such a pod alone, "
+            "but Karpenter evicts the pod, which deletes the data."
+        ),
+        (
+            "Move the data to a PersistentVolumeClaim. Until then, annotate the pod and its template with "
+            'karpenter.sh/do-not-disrupt: "true". Changing the template replaces the pod, so save its data first.'
+        ),
+        Trait.STATUS_ONLY,
     )
     CONTROLLER_BLOCKED = (
         "ControllerBlocked",

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
-from contextlib import AbstractContextManager, contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass, replace
 from functools import cache, partial
 from itertools import islice
@@ -18,7 +18,6 @@ from webhook.common.names.keys import FOLLOWED
 from webhook.common.names.rings import Ring
 from webhook.common.objects.owners import Workload
 from webhook.common.objects.raw import mapping, sequence, string
-from webhook.common.objects.selectors import Selector, SelectorError, parse_selector
 from webhook.common.runtime.errors import CommandError
 from webhook.controller.follow.rollout import KINDS
 from webhook.diagnosis.channels import FollowerStatus
@@ -31,20 +30,22 @@ from webhook.diagnosis.cluster.refusals import NO_REFUSALS, read_refusals
 from webhook.diagnosis.explain.resources import BY_KIND
 from webhook.diagnosis.queries import collection_path, list_objects, read_namespace, server_time
 from webhook.diagnosis.status import leader_services
+from webhook.diagnosis.status.budgets import Budgets
 from webhook.diagnosis.status.causes import UnreadyReason
 from webhook.diagnosis.status.clustered import MembersServices
 from webhook.diagnosis.status.examine import build_report, managed_keys, rings_with_unknown_peers
 from webhook.diagnosis.status.failed_creates import failed_create_findings
-from webhook.diagnosis.status.leaders import has_majority_on_one_node
 from webhook.diagnosis.status.lockouts import with_lockouts
 from webhook.diagnosis.status.mounts import Mount, reason_from_mounts
 from webhook.diagnosis.status.network_policies import with_policy_names
+from webhook.diagnosis.status.nodes import NodeLabels
 from webhook.diagnosis.status.outages import visible_outages
+from webhook.diagnosis.status.placement import quorums
 from webhook.diagnosis.status.refusals import refused_secrets
 from webhook.diagnosis.status.report import RingReport, Scope
 from webhook.diagnosis.status.reported import flagged_pods
 from webhook.diagnosis.status.safeguards import read_safeguards
-from webhook.diagnosis.status.services import BindTarget, Budgets, Evidence
+from webhook.diagnosis.status.services import BindTarget, Evidence
 from webhook.diagnosis.status.startup import BLOCKED_GRACE_SECONDS, unready_container
 from webhook.diagnosis.status.update_strategy import Strategies, UpdateStrategy, has_strategy, successors
 from webhook.diagnosis.variables import ABSENT, Values, read_values
@@ -54,6 +55,7 @@ from webhook.rings.configuration.sources import Source, SourceVersion, Versions,
 from webhook.rings.core import service
 from webhook.rings.core.pod_parser import ring_pod
 from webhook.rings.core.pods import SELECTOR, RingPod, full_name
+from webhook.rings.leaders.placement import majority_node
 
 SELECTORS = (SELECTOR, f"{RING_LABEL},!{SELECTOR}")
 """Select injected pods, and other pods with the ring label. Two are needed because selectors have no "or"."""
@@ -149,11 +151,12 @@ class RingReader:
         evidence = replace(
             evidence, missing_secrets=self._missing_secrets(objects.pods), unusable_variables=unusable or {}
         )
-        if has_majority_on_one_node(pods):
+        groups = quorums(pods, evidence)
+        if any(map(majority_node, groups)):
             evidence = replace(evidence, nodes=self._cached("nodes", self._list_nodes, None))
-        if not any(map(evidence.needs_budget, pods)):
-            return evidence
-        return replace(evidence, budgets=self._cached("budgets", self._list_budgets, None))
+        if groups or any(guards.is_exposed_to_karpenter for guards in safeguards.values()):
+            evidence = replace(evidence, node_labels=self._cached("node labels", self._list_node_labels, NodeLabels()))
+        return replace(evidence, budgets=self._cached("budgets", self._list_budgets, None) if safeguards else None)
 
     def _config_versions(self, pods: Iterable[RingPod]) -> Versions:
         """Read the ConfigMaps and Secrets that configure the pods, as far as the user may. No value is kept."""
@@ -288,18 +291,15 @@ class RingReader:
             if all(taint.get("effect") == "PreferNoSchedule" for taint in sequence(mapping(node, "spec"), "taints"))
         )
 
+    def _list_node_labels(self) -> NodeLabels:
+        return NodeLabels.read(list_objects(self.client, "/api/v1/nodes", metadata_only=True))
+
     def _network_policies(self, namespace: str) -> list[Object]:
         path = collection_path("/apis/networking.k8s.io/v1", "networkpolicies", namespace)
         return self._cached(path, lambda: list(list_objects(self.client, path)), [])
 
     def _list_budgets(self) -> Budgets | None:
-        """Return the selectors of PodDisruptionBudgets. A budget without a valid selector selects nothing."""
-        budgets: dict[str, list[Selector]] = {}
-        for raw in list_objects(self.client, self.path("poddisruptionbudgets", "/apis/policy/v1")):
-            if (selector := mapping(raw, "spec").get("selector")) is not None:
-                with suppress(SelectorError):
-                    budgets.setdefault(raw["metadata"]["namespace"], []).append(parse_selector(selector))
-        return budgets
+        return Budgets(list_objects(self.client, self.path("poddisruptionbudgets", "/apis/policy/v1")))
 
     @property
     def now(self) -> float:

@@ -1,12 +1,10 @@
-"""The rules about leader groups: whether each has a leader, who has its data, and where its pods run."""
+"""The rules about leader groups: whether each has a leader, and which pods have its data."""
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 
 from webhook.admission.protection import ReplicationCheck
-from webhook.common.commands import command
 from webhook.common.findings.model import Finding
 from webhook.common.findings.ring_codes import RingCode
 from webhook.common.text import join_names
@@ -16,9 +14,8 @@ from webhook.diagnosis.status.health import decide_health
 from webhook.diagnosis.status.leader_group import groups_of
 from webhook.diagnosis.status.report import PodState, RingStatus
 from webhook.diagnosis.status.reported import read_records
-from webhook.rings.core.pods import RingPod, full_name
+from webhook.rings.core.pods import full_name
 from webhook.rings.core.service import LEADER_RECORDS_LENGTH
-from webhook.rings.leaders.placement import majority_node
 from webhook.rings.leaders.record import MAX_RECORD_LENGTH, NO_RECORD, Copy, Obstacle, Phase, to_text
 
 DATA_LOST_SECONDS = 24 * 3600.0
@@ -69,34 +66,6 @@ def _check_room_for_records(facts: RingFacts) -> Iterator[Finding]:
         yield Finding(
             RingCode.TOO_MANY_GROUPS, f"the ring's Service has no room for the records of {join_names(unrecorded)}"
         )
-
-
-def has_majority_on_one_node(pods: Iterable[RingPod]) -> bool:
-    """Return whether `check_placement` needs the list of nodes."""
-    groups: dict[object, list[RingPod]] = defaultdict(list)
-    for pod in pods:
-        if pod.has_leader_topology:
-            groups[pod.ring, pod.service_group].append(pod)
-    return any(map(majority_node, groups.values()))
-
-
-def check_placement(facts: RingFacts) -> Iterator[Finding]:
-    """Report the groups that have their majority on one node, if the cluster has the nodes to change that."""
-    for group in groups_of(facts):
-        node = majority_node(group.active)
-        if node is None or facts.partial or facts.failed_nodes or facts.is_changing(group.pods):
-            continue
-        needed, listed = 2 + len(group.active) % 2, facts.cluster.evidence.nodes
-        has_nodes = bool(facts.cluster.used_nodes - {node}) if listed is None else len(listed | {node}) >= needed
-        if has_nodes:
-            crowded = sorted((pod for pod in group.active if pod.node == node), key=lambda pod: bool(pod.leader_label))
-            message = f"{len(crowded)} of the {len(group.active)} pods of {group.name} are on node {node}"
-            delete = command("kubectl delete pod {} -n {}", crowded[0].name, crowded[0].namespace)
-            advice = (
-                f"The group needs {needed} nodes to survive the failure of one. While all of its pods are Ready, move "
-                f"a follower: {delete}. " + RingCode.MAJORITY_ON_ONE_NODE.advice
-            )
-            yield Finding(RingCode.MAJORITY_ON_ONE_NODE, message, tuple(map(full_name, crowded)), advice=advice)
 
 
 def describe_copies(status: RingStatus) -> Iterator[tuple[str, str]]:

@@ -23,10 +23,12 @@ from webhook.common.text import join_clauses, join_names
 from webhook.diagnosis.status.applied import check_applied
 from webhook.diagnosis.status.binds import check_binds, check_bound_groups
 from webhook.diagnosis.status.configuration import configuration_findings, waves_in_progress
+from webhook.diagnosis.status.drains import drain_findings
 from webhook.diagnosis.status.facts import ClusterFacts, RingFacts, has_managed_peers, has_service_label
 from webhook.diagnosis.status.gateways import exposed_secrets
 from webhook.diagnosis.status.health import decide_health
-from webhook.diagnosis.status.leaders import check_leaders, check_placement, pods_held_by_controller
+from webhook.diagnosis.status.leaders import check_leaders, pods_held_by_controller
+from webhook.diagnosis.status.placement import check_placement
 from webhook.diagnosis.status.refusals import refusal_findings
 from webhook.diagnosis.status.report import Presence
 from webhook.diagnosis.status.services import ServiceExaminer
@@ -283,6 +285,11 @@ def _check_coverage(facts: RingFacts) -> Iterator[Finding]:
         yield _finding(RingCode.RING_EMPTY, f"no {pod} is in this ring")
 
 
+def _check_drains(facts: RingFacts) -> Iterator[Finding]:
+    working = [pod for pod in facts.active_pods if pod.node not in facts.failed_nodes]
+    return drain_findings(working, facts.cluster.evidence, facts.name)
+
+
 _RULES: tuple[Callable[[RingFacts], Iterator[Finding]], ...] = (
     _check_serving,
     _check_refusals,
@@ -302,6 +309,7 @@ _RULES: tuple[Callable[[RingFacts], Iterator[Finding]], ...] = (
     _check_islands,
     _check_gossip,
     check_placement,
+    _check_drains,
     check_bound_groups,
     _check_gateways,
     _check_configuration,
@@ -330,5 +338,6 @@ def findings_outside_rings(pods: Sequence[RingPod], cluster: ClusterFacts) -> It
         yield _finding(RingCode.LABEL_REMOVED, message, unlabeled)
     working = [pod for pod in current if pod.injected and pod.node not in cluster.marked_nodes]
     yield from ServiceExaminer(working, {}, cluster.evidence, full_name).findings()
+    yield from drain_findings(working, cluster.evidence, full_name)
     yield from configuration_findings(working, cluster.evidence, {}, full_name)
     yield from exposed_secrets(current, cluster.evidence, None)

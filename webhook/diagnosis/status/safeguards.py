@@ -14,7 +14,7 @@ from webhook.common.names.keys import LAUNCH_SCRIPT
 from webhook.common.objects.raw import annotations_of, containers_of, mapping, sequence, string
 from webhook.diagnosis.status.image import ImageAdvice, read_image_advice
 from webhook.diagnosis.variables import ConfigVariables
-from webhook.inject import config_script, launch_script, record, saved_state, shutdown
+from webhook.inject import config_script, eviction, launch_script, record, saved_state, shutdown
 from webhook.inject.annotations.config_from_env import template_variables
 from webhook.inject.annotations.consistency import config_variable
 from webhook.inject.annotations.variables import referenced_names
@@ -72,6 +72,10 @@ class Safeguards:
     script_obstacle: str = ""
     """The change without which a new pod would keep that state, too."""
 
+    is_pending: bool = False
+    is_exposed_to_karpenter: bool = False
+    """Whether its only copy of the data is on an injected emptyDir, which stops the cluster autoscaler only."""
+
     @property
     def checks_service(self) -> bool:
         """Whether a probe checks more than that the service's process exists."""
@@ -118,6 +122,8 @@ def read_safeguards(pod: Mapping[str, Any], ring_pod: RingPod) -> Safeguards | N
         has_open_gateway=not (ring_pod.gateway.has_token or _CLOSED_GATEWAY.search(" ".join(map(str, words)))),
         keeps_saved_state=keeps_saved_state,
         script_obstacle=launch_script.obstacle_in(container) if keeps_saved_state and not script else "",
+        is_pending=mapping(pod, "status").get("phase") == "Pending",
+        is_exposed_to_karpenter=not protection.elects_leader and eviction.is_exposed_to_karpenter(pod, injection),
     )
 
 

@@ -10,11 +10,12 @@ from webhook.admission.protection import ReadinessSource
 from webhook.common.findings.model import Finding, FindingKind, LogExcerpt
 from webhook.common.findings.pod_causes import Cause
 from webhook.common.findings.ring_codes import RingCode
-from webhook.common.objects.selectors import Selector
 from webhook.common.objects.volumes import data_folder
 from webhook.common.text import join_names
+from webhook.diagnosis.status.budgets import Budget, Budgets
 from webhook.diagnosis.status.causes import UnreadyReason
 from webhook.diagnosis.status.clustered import MembersServices, pods_by_problem
+from webhook.diagnosis.status.nodes import NodeLabels
 from webhook.diagnosis.status.refusals import RefusedWrite
 from webhook.diagnosis.status.replication import describe_risk, has_health_hook
 from webhook.diagnosis.status.safeguards import Safeguards
@@ -28,9 +29,6 @@ from webhook.rings.observation.crash_loops import MIN_CRASHES
 from webhook.rings.reporting.health import NameSample
 from webhook.rings.reporting.health_findings import describe_crash_loop, format_names
 from webhook.rings.reporting.service_state import CrashingPods, ServiceState
-
-Budgets = Mapping[str, Sequence[Selector]]
-"""The selectors of the PodDisruptionBudgets of each namespace."""
 
 _EFFECTS_OF_CRASHES = (Cause.SERVICE_FAILS, Cause.STARTUP_PROBE, Cause.NOT_READY)
 """A pod in a crash loop gets no second finding with one of these causes."""
@@ -71,6 +69,8 @@ class Evidence:
     nodes: frozenset[str] | None = None
     """Some of the nodes that accept new pods, or None if they were not listed."""
 
+    node_labels: NodeLabels = field(default_factory=NodeLabels)
+
     now: float = 0.0
     """The API server's time, in seconds since the epoch."""
 
@@ -103,11 +103,17 @@ class Evidence:
         """Return whether a pod is a member of a leader group that is not declared as stateless."""
         return pod.uid in self.safeguards and self.safeguards[pod.uid].protection.is_leader_group_with_data
 
-    def needs_budget(self, pod: RingPod) -> bool:
-        """Return whether a pod is such a member, or one of a service that clusters itself."""
+    def is_clustered(self, pod: RingPod) -> bool:
+        """Return whether a pod is a member of a service that clusters itself, and is not declared as stateless."""
         guards = self.safeguards.get(pod.uid)
-        is_clustered = guards and guards.clustering.members_service and not guards.protection.stateless
-        return bool(is_clustered) or self.may_keep_data(pod)
+        return bool(guards and guards.clustering.members_service and not guards.protection.stateless)
+
+    def needs_budget(self, pod: RingPod) -> bool:
+        return self.is_clustered(pod) or self.may_keep_data(pod)
+
+    def budgets_of(self, pod: RingPod) -> tuple[Budget, ...]:
+        """Return the disruption budgets that are known to select an injected pod."""
+        return self.budgets.selecting(pod.namespace, self.safeguards[pod.uid].labels) if self.budgets else ()
 
 
 def workload_names(pods: Iterable[RingPod]) -> list[str]:
@@ -330,12 +336,7 @@ class ServiceExaminer:
 
     def _check_budgets(self, group: str, pods: Sequence[RingPod]) -> Iterator[Finding]:
         """Yield a note unless the group has one pod, which no budget can protect without blocking every drain."""
-        budgets, safeguards = self._evidence.budgets, self._evidence.safeguards
-        if budgets is not None and len(pods) > 1:
-            exposed = [
-                pod
-                for pod in pods
-                if not any(budget.matches(safeguards[pod.uid].labels) for budget in budgets.get(pod.namespace, ()))
-            ]
+        if self._evidence.budgets is not None and len(pods) > 1:
+            exposed = [pod for pod in pods if not self._evidence.budgets_of(pod)]
             message = f"no PodDisruptionBudget keeps a drain from evicting all members of {group} at once"
             yield from self._note(RingCode.NO_BUDGET, exposed, message)

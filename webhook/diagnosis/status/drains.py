@@ -1,0 +1,88 @@
+"""Find pods that would block the drain of their node, or whose data Karpenter would delete with it.
+
+The rules of an eviction are in kubernetes/kubernetes, pkg/registry/core/pod/storage/eviction.go.
+"""
+
+from __future__ import annotations
+
+import json
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Sequence
+
+from webhook.common.commands import command
+from webhook.common.findings.model import Finding
+from webhook.common.findings.ring_codes import RingCode
+from webhook.common.text import join_names
+from webhook.diagnosis.status.budgets import Budget
+from webhook.diagnosis.status.services import Evidence
+from webhook.inject.membership import ROLE_LABELS
+from webhook.rings.core.pods import RingPod, full_name
+
+_BROKEN_SECONDS = 120.0
+"""A pod that is not Ready for a shorter time may only be starting, and a drain waits for that."""
+
+_ALWAYS_ALLOW = json.dumps({"spec": {"unhealthyPodEvictionPolicy": "AlwaysAllow"}})
+
+Name = Callable[[RingPod], str]
+
+
+def drain_findings(pods: Sequence[RingPod], evidence: Evidence, name: Name) -> Iterator[Finding]:
+    """Yield the notes about injected pods that are not terminating. `name` returns the name of a pod for a message."""
+    pods = [pod for pod in pods if pod.uid in evidence.safeguards]
+    by_budgets: dict[tuple[Budget, ...], list[RingPod]] = defaultdict(list)
+    for pod in pods:
+        by_budgets[evidence.budgets_of(pod)].append(pod)
+    for budgets, selected in by_budgets.items():
+        if obstacle := _obstacle(budgets, selected, evidence, name):
+            blocked, reason, advice = obstacle
+            message = f"{join_names([name(pod) for pod in blocked])} cannot be evicted, because {reason}"
+            yield Finding(RingCode.DRAIN_BLOCKED, message, tuple(map(full_name, blocked)), advice=advice)
+    on_karpenter = (pod for pod in pods if pod.node in evidence.node_labels.of_karpenter)
+    if exposed := [pod for pod in on_karpenter if evidence.safeguards[pod.uid].is_exposed_to_karpenter]:
+        message = f"{join_names([name(pod) for pod in exposed])}: the data is on an emptyDir, on a node of Karpenter"
+        yield Finding(RingCode.KARPENTER_DELETES_DATA, message, tuple(map(full_name, exposed)))
+
+
+def _obstacle(
+    budgets: Sequence[Budget], pods: Sequence[RingPod], evidence: Evidence, name: Name
+) -> tuple[Sequence[RingPod], str, str] | None:
+    """Return the pods that these budgets keep from being evicted, the reason, and the advice."""
+    if len(budgets) > 1:
+        reason = f"several PodDisruptionBudgets apply: {join_names([budget.name for budget in budgets])}"
+        return pods, reason, "Kubernetes refuses to evict a pod that has more than one budget. Keep only one of them."
+    if not budgets or (budget := budgets[0]).allowed or not budget.expected:
+        return None
+    edit = command("kubectl edit poddisruptionbudget {} -n {}", budget.name, budget.namespace)
+    roles = [requirement.key for requirement in budget.selector.requirements if requirement.key in ROLE_LABELS]
+    if roles and budget.desired >= len(pods):
+        advice = f"A leader hands over when it is evicted. Select all pods of the group, with maxUnavailable: 1: {edit}"
+        return pods, f"the PodDisruptionBudget {budget.name} selects by the label {roles[0]}", advice
+    if budget.desired >= budget.expected:
+        reason = f"the PodDisruptionBudget {budget.name} allows no eviction, even while all pods are Ready"
+        return pods, reason, f"Set maxUnavailable: 1 in place of its current limit, or add a replica: {edit}"
+    broken = [pod for pod in pods if not pod.ready and _unready_seconds(pod, evidence) >= _BROKEN_SECONDS]
+    # A Pending pod can always be evicted.
+    blocked = [
+        pod for pod in pods if pod.ready or not (budget.evicts_unready or evidence.safeguards[pod.uid].is_pending)
+    ]
+    if not (broken and blocked):
+        return None
+    names = join_names([name(pod) for pod in broken])
+    reason = f"the PodDisruptionBudget {budget.name} waits for {names} to become Ready"
+    return blocked, reason, _advice_for_broken(budget, [pod for pod in blocked if not pod.ready], evidence)
+
+
+def _unready_seconds(pod: RingPod, evidence: Evidence) -> float:
+    return evidence.now - (pod.unready_since or pod.created)
+
+
+def _advice_for_broken(budget: Budget, unready: Sequence[RingPod], evidence: Evidence) -> str:
+    advice = "Repair the pods that are not Ready before you drain their nodes."
+    if not unready:
+        return advice
+    if any(evidence.safeguards[pod.uid].protection.needs_volume for pod in unready):
+        return f"{advice} Their data is not on a PersistentVolumeClaim, so an eviction would delete it."
+    patch = command(
+        "kubectl patch poddisruptionbudget {} -n {} --type merge -p {}", budget.name, budget.namespace, _ALWAYS_ALLOW
+    )
+    return f"{advice} To let a drain evict such pods, run: {patch}"
