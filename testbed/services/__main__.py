@@ -70,6 +70,7 @@ from testbed.services import (
 )
 from testbed.services.connection import connected, require_tools
 from testbed.services.installation import limits, permissions, readme, repairs
+from testbed.services.maintenance import drains, failures
 from testbed.services.packages import (
     BINDING_GREETER,
     COPYING_GREETER,
@@ -108,6 +109,7 @@ MODULES += (peerless, releases)
 MODULES += (rejections, apiserver_outage, hardening, neighbors)
 MODULES += (readme, limits, permissions, repairs)
 MODULES += (data_procedures, key_procedures)
+MODULES += (drains, failures)
 SCENARIOS = [scenario for module in MODULES for scenario in module.SCENARIOS]
 ERRORS = (
     NodeError,
@@ -269,7 +271,7 @@ def _options(arguments: argparse.Namespace) -> Options:
 
 def _needs_workers(operation: str) -> bool:
     areas = ("data/", "availability/", "supervisor/", "gateway/cost", "stop/node/", "own-builder/", "rollout/webhook")
-    areas += ("rejected/", "apiserver-down/", "hardened/", "neighbors/", "installation/")
+    areas += ("rejected/", "apiserver-down/", "hardened/", "neighbors/", "installation/", "maintenance/")
     return operation.startswith(areas) or operation.endswith((*upgrade.NODE_OPERATIONS, "node-dies", "binds/restart"))
 
 

@@ -60,6 +60,7 @@ def one_writer(group: Group, result: Result) -> Iterator[None]:
     result.require(former, "the leader accepted no direct write, so the test proves nothing")
     if former and successors:
         overlap = max(former) - min(successors)
+        result.note = f"{-overlap:.1f} s from the old leader's last write to the new leader's first"
         result.require(overlap < 0, f"two pods accepted writes\nThe former leader went on for {overlap:.1f} s.")
 
 

@@ -9,7 +9,7 @@ import math
 import socket
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextvars import ContextVar
 from dataclasses import dataclass, field
@@ -48,7 +48,10 @@ class Traffic:
         return self.longest_gap_since(self.began)
 
     def longest_gap_since(self, moment: float) -> float:
-        times = sorted([moment, *(later for later in self.succeeded.values() if later > moment), self.ended])
+        return self.longest_gap_between(moment, self.ended)
+
+    def longest_gap_between(self, start: float, end: float) -> float:
+        times = sorted([start, *(moment for moment in self.succeeded.values() if start < moment < end), end])
         return max(later - earlier for earlier, later in itertools.pairwise(times))
 
 
@@ -111,12 +114,7 @@ class Redis:
 
     def __call__(self, *words: object) -> Any:
         try:
-            if self._stream is None:
-                with socket.create_connection((self._address, REDIS_PORT), self._timeout) as connection:
-                    self._stream = connection.makefile("rwb")
-            arguments = "".join(f"${len(str(word))}\r\n{word}\r\n" for word in words)
-            self._stream.write(f"*{len(words)}\r\n{arguments}".encode())
-            self._stream.flush()
+            self._send(words)
             if self._stream.peek(1).startswith(b"-NOAUTH"):
                 self._stream.readline()
                 self("AUTH", REDIS_PASSWORD)
@@ -125,6 +123,28 @@ class Redis:
         except FAILURES:
             self.close()
             raise
+
+    def pipeline(self, commands: Mapping[int, Sequence[object]]) -> Iterator[int]:
+        """Send commands at once, and yield the number of each one that is acknowledged."""
+        if self._stream is None:
+            self("PING")  # This logs in.
+        try:
+            self._send(*commands.values())
+            for number in commands:
+                self._reply()
+                yield number
+        except FAILURES:
+            self.close()
+            raise
+
+    def _send(self, *commands: Sequence[object]) -> None:
+        if self._stream is None:
+            with socket.create_connection((self._address, REDIS_PORT), self._timeout) as connection:
+                self._stream = connection.makefile("rwb")
+        for words in commands:
+            arguments = "".join(f"${len(str(word))}\r\n{word}\r\n" for word in words)
+            self._stream.write(f"*{len(words)}\r\n{arguments}".encode())
+        self._stream.flush()
 
     def close(self) -> None:
         if self._stream is not None:

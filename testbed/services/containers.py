@@ -40,6 +40,13 @@ def path(pod: Pod, absolute: str) -> Path:
     return Path(f"/proc/{_processes(pod)[0]}/root{absolute}")
 
 
+def has_file(pod: Pod, absolute: str) -> bool:
+    """Return whether the container runs, and has a file."""
+    with contextlib.suppress(AssertionError, OSError):
+        return path(pod, absolute).exists()
+    return False
+
+
 @contextlib.contextmanager
 def inside(pod: Pod) -> Iterator[None]:
     """Move this thread to the pod's network namespace. The threads that it starts meanwhile stay there."""

@@ -115,9 +115,9 @@ class Group:
             self.workload.on_rolled_out(self.pods())
         return since
 
-    def place_leader(self) -> None:
-        """Switch over until the leader runs on the first worker of the layout."""
-        node = nodes.workers(self.workload.product)[self.layout[0]].name
+    def place_leader(self, worker: int | None = None) -> None:
+        """Switch over until the leader runs on a worker, by default on the first one of the layout."""
+        node = nodes.workers(self.workload.product)[self.layout[0] if worker is None else worker].name
         if self.workload.leader().node == node:
             return
 
@@ -173,13 +173,17 @@ class Group:
             )
             return
         address = self.workload.leader().address
-        lost = sum(ENTRIES - self.database.count_entries(address, key) for key in keys)
+        lost = self.count_lost_entries(keys)
         result.lost = lost, None
         if self.database.SYNCHRONOUS:
             acknowledged = sum(len(lost_writes(self.database, address, *writes)) for writes in clients.items())
             result.lost = lost, acknowledged
             result.require(not acknowledged, "acknowledged writes were lost")
         result.require(may_lose_entries or not lost, "old entries were lost")
+
+    def count_lost_entries(self, keys: Sequence[str]) -> int:
+        address = self.workload.leader().address
+        return sum(ENTRIES - self.database.count_entries(address, key) for key in keys)
 
     def _holders(self, keys: Sequence[str]) -> list[Pod]:
         return [pod for pod in self.pods() if all(has_entries(self.database, pod, key, ENTRIES) for key in keys)]

@@ -40,18 +40,23 @@ def bind(product: Product, pod: Pod, worker: int) -> None:
     product.cluster.administer("POST", f"{pod.path}/binding", binding)
 
 
+def restore(product: Product) -> None:
+    """Undo every failure and every cordon."""
+    assert isinstance(product.cluster, NodeCluster), "the nodes of this cluster cannot be made to fail"
+    product.cluster.restore()
+
+
 @contextlib.contextmanager
 def reserved(product: Product) -> Iterator[None]:
     """Keep other pods off the failing worker, and restore all workers at the end."""
-    cluster = product.cluster
-    assert isinstance(cluster, NodeCluster), "the nodes of this cluster cannot be made to fail"
-    cluster.restore()
+    restore(product)
     try:
-        cluster.kubectl("drain", cluster.workers[FAILING].name, "--force", "--delete-emptydir-data", "--timeout=120s")
+        failing = workers(product)[FAILING].name
+        product.cluster.kubectl("drain", failing, "--force", "--delete-emptydir-data", "--timeout=120s")
         product.wait_until_running()
         yield
     finally:
-        cluster.restore()
+        restore(product)
 
 
 def controllers(product: Product) -> list[Pod]:
