@@ -43,3 +43,14 @@ webhook/rings/leaders/data/losses.py:
     "losses._remains_of: if member": >-
       It only narrows the type. A copy that may return without a holder is an intact claim, and the caller gets here
       only if no copy is intact.
+
+webhook/rings/leaders/effects/keep_running.py:
+  tests: [tests/rings/leaders/effects/test_keep_running.py]
+  redundant:
+    "keep_running.requests: and member.supervisor": It only narrows the type, because a member with a report has one.
+
+webhook/rings/leaders/effects/suspicion.py:
+  tests: [tests/rings/leaders/effects/test_suspicion.py]
+  redundant:
+    "suspicion.about_lost_leader: and member.supervisor": It only narrows the type, because these members have reported.
+    "suspicion.about_lost_leader: and member.report": It narrows the type for the same reason.

@@ -6,7 +6,7 @@ import pytest
 
 from testbed.rings.model.client import GROUP
 from testbed.rings.model.pods import NOW
-from tests.rings.leaders.groups import ALL, group, member, silent, state
+from tests.rings.leaders.groups import ALL, ended, group, member, silent, state
 from webhook.rings.gossip.reported import Election
 from webhook.rings.gossip.rumors import NO_CANDIDATE
 from webhook.rings.leaders.effects.keep_running import requests
@@ -34,6 +34,9 @@ def deleted(number=1, last="", **fields):
         ((deleted(), silent(2, 1)), state(1), []),
         ((deleted(hooks=frozenset({"suitability"})), silent(2, 1)), state(), []),
         ((member(1), deleted(3, last="keep-running-id1")), HANDING_OVER, []),
+        ((deleted(), member(2)), state(), []),
+        ((deleted(), ended(2, ready=True)), state(), []),
+        ((member(1, None, terminating_or_finished=True), member(2)), HANDING_OVER, []),
     ],
     ids=[
         "handover",
@@ -46,6 +49,9 @@ def deleted(number=1, last="", **fields):
         "follower without data",
         "suitability hook",
         "switchover beside a deleted follower",
+        "follower answers, but does not take over",
+        "follower has ended",
+        "leader not probed",
     ],
 )
 def test_deleted_leader_waits_only_for_a_handover_that_can_happen(members, before, expected):

@@ -25,6 +25,7 @@ SUSPECTS_4 = view(1, 2, 3, suspect=[4])
         (replace(LOST, is_down=True), SUSPECTS_4, pod(4, node="far"), False),
         (silent(1, 4, node="far"), SUSPECTS_4, pod(4, node="far"), False),
         (member(1, fenced_after=12, node="far"), SUSPECTS_4, pod(4, node="far"), False),
+        (member(3, node="far"), SUSPECTS_4, pod(4, node="far"), False),
     ],
     ids=[
         "node lost",
@@ -36,6 +37,7 @@ SUSPECTS_4 = view(1, 2, 3, suspect=[4])
         "only its Supervisor is down",
         "no fencing",
         "leader answers",
+        "leader gone",
     ],
 )
 def test_follower_is_told_only_if_it_suspects_a_healthy_pod_beside_the_leader(leader, report, neighbor, is_told):
