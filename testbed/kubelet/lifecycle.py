@@ -251,13 +251,18 @@ class Kubelets(Generic[P]):
         _, may_wait = shutdown.sleep_and_wait(mapping(mapping(pod.container or {}, "lifecycle"), "preStop")) or (0, 0)
         self.clock.after(seconds, self._wait_for_handover, pod, self.clock.now + seconds + may_wait, removal_seconds)
 
-    def _wait_for_handover(self, pod: P, deadline: float, removal_seconds: float) -> None:
+    def _wait_for_handover(
+        self, pod: P, deadline: float, removal_seconds: float, request: str = "", renewed_at: float = 0.0
+    ) -> None:
         """Take the steps of pre-stop-handover.sh."""
-        process = pod.running
+        process, now = pod.running, self.clock.now
         elections = process.shown[1].values() if process and process.listening else ()
-        is_asked = any(election.leader == shutdown.KEEP_RUNNING + process.identity for election in elections)
-        if is_asked and self.clock.now < deadline:
-            self.clock.after(_HANDOVER_POLL_SECONDS, self._wait_for_handover, pod, deadline, removal_seconds)
+        own = (e.leader for e in elections if e.leader.startswith(f"{shutdown.KEEP_RUNNING}{process.identity}-"))
+        latest = next(own, "")
+        renewed_at = renewed_at if latest == request else now
+        if latest and now < min(deadline, renewed_at + shutdown.EXPIRY_SECONDS):
+            arguments = pod, deadline, removal_seconds, latest, renewed_at
+            self.clock.after(_HANDOVER_POLL_SECONDS, self._wait_for_handover, *arguments)
         else:
             self._when(self.kubelet_runs, self._send_sigterm, pod, removal_seconds)
 

@@ -130,23 +130,27 @@ def test_container_without_a_launcher_stops_at_once(shell: list[str], tmp_path: 
 
 @pytest.mark.parametrize("shell", SHELLS)
 @pytest.mark.parametrize(
-    ("responses", "seconds", "requests"),
+    ("responses", "requests"),
     [
-        (["own", "own", "none", "own"], 30, 3),
-        (["other", "own"], 30, 1),
-        (["fails"], 30, 1),
-        (["own", "fails", "own", "none"], 30, 4),
-        (["own"] * 100, shutdown.REQUEST_SECONDS + 1, 5),
+        (["own-1", "own-1", "none", "own-2"], 3),
+        (["other", "own-1"], 1),
+        (["late"], 1),
+        (["own-1", "refused", "own-2"], 2),
+        (["own-1", *["late"] * 3, "own-1", "none"], 6),
+        (["own-1"] * 9, 1 + shutdown.EXPIRY_SECONDS // 3),
+        ([f"own-{number}" for number in range(20)], (30 - shutdown.REQUEST_SECONDS) // 3),
     ],
-    ids=["until the release", "request for another member", "no response", "a late response", "until the limit"],
+    ids=["withdrawn", "for another member", "no response", "Supervisor ended", "busy", "expired", "until the limit"],
 )
-@needs_proc
-def test_hook_waits_while_the_gateway_asks_for_that(shell, responses, seconds, requests, tmp_path: Path) -> None:
-    lines = {"own": '"keep-running-a1"', "other": '"keep-running-b2"', "none": '"zzz"', "fails": ""}
-    write(tmp_path / "responses", "".join(f"{lines[name]}\n" for name in responses))
+def test_hook_waits_while_the_gateway_asks_for_that(shell, responses, requests, tmp_path: Path) -> None:
+    """Each query takes three seconds on the hook's clock."""
+    commands = {"other": "echo keep-running-b2-1", "none": "echo zzz", "late": "exit 143", "refused": "exit 1"}
+    lines = [commands.get(name) or f"echo keep-running-{name.replace('own', 'a1')}" for name in responses]
+    write(tmp_path / "responses", "\n".join(lines))
     write(tmp_path / "sup/default/MEMBER_ID", "a1")
-    write(tmp_path / "gateway", '#!/bin/sh\necho >>requests; sed -n "$(wc -l <requests)p" responses | grep .\n')
-    script = shutdown.script(0, shutdown.handover_step("./gateway", seconds)).replace("/hab/", f"{tmp_path}/")
-    subprocess.run([*shell, "-c", script], cwd=tmp_path, check=True, timeout=30)
-    made = len((tmp_path / "requests").read_text())
-    assert made <= requests if len(responses) > 10 else made == requests
+    write(tmp_path / "uptime", "0.00 0.00\n")
+    count = "echo >>requests; n=$(wc -l <requests); echo $((3 * n)).00 0.00 >uptime"
+    write(tmp_path / "gateway", f'#!/bin/sh\n{count}; eval "$(sed -n "${{n}}p" responses)"\n')
+    script = shutdown.script(0, shutdown.handover_step("./gateway", 30)).replace("/hab/", f"{tmp_path}/")
+    subprocess.run([*shell, "-c", script.replace("/proc/uptime", "uptime")], cwd=tmp_path, check=True, timeout=30)
+    assert len((tmp_path / "requests").read_text()) == requests

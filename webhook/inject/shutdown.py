@@ -17,7 +17,10 @@ UNRESPONSIVE_SECONDS = 10
 """A Supervisor that does not act on a request for this long counts as hung. `hab` has the same limit."""
 
 KEEP_RUNNING = "keep-running-"
-"""A deleted leader waits while its gateway shows this text before its own member id."""
+"""A deleted leader waits while its gateway shows this text before its own member id and a number."""
+
+EXPIRY_SECONDS = 6
+"""It stops waiting if that number stays the same for this long. That is before a successor can replace it."""
 
 REQUEST_SECONDS = 3
 """The limit for one request to that gateway. A hung Supervisor delays the hook by this time."""
@@ -25,7 +28,7 @@ REQUEST_SECONDS = 3
 _SCRIPT, _HANDOVER = Script("pre-stop.sh"), Script("pre-stop-handover.sh")
 _SLEEP = re.compile(r"sleep ([0-9]{1,9})\n")
 _TIMEOUT = re.compile(r" --shutdown-timeout ([0-9]{1,19}) &&\n")
-_WAIT = re.compile(r"\n    \[ \$\(\(now - since\)\) -lt ([0-9]{1,9}) \] \|\| break\n")
+_WAIT = re.compile(r" \[ \$\(\(now - since\)\) -lt ([0-9]{1,9}) \]; do\n")
 
 
 def handover_step(wget: str, seconds: int) -> str:
@@ -33,7 +36,9 @@ def handover_step(wget: str, seconds: int) -> str:
     if seconds <= REQUEST_SECONDS:
         return ""
     request = f"timeout {REQUEST_SECONDS} {wget}"
-    return _HANDOVER.render(wget=request, request=KEEP_RUNNING, seconds=seconds - REQUEST_SECONDS)
+    return _HANDOVER.render(
+        wget=request, request=KEEP_RUNNING, expiry=EXPIRY_SECONDS, seconds=seconds - REQUEST_SECONDS
+    )
 
 
 def stop_step(service: str, *, ctl_port: int, sleep: int, timeout: int, grace: int, after_handover: bool) -> str:

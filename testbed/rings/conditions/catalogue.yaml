@@ -47,7 +47,7 @@ webhook/rings/leaders/data/losses.py:
 webhook/rings/leaders/effects/keep_running.py:
   tests: [tests/rings/leaders/effects/test_keep_running.py]
   redundant:
-    "keep_running.requests: and member.supervisor": It only narrows the type, because a member with a report has one.
+    "keep_running._update: or member.supervisor is None": It only narrows the type, because a member with a report has one.
 
 webhook/rings/leaders/effects/suspicion.py:
   tests: [tests/rings/leaders/effects/test_suspicion.py]

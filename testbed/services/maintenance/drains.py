@@ -157,12 +157,12 @@ def _night(run: Run) -> None:
     shop, heading = Shop.start(run), "Stop a cluster for the night"
     with shop.clients(run.scenario.name) as results:
         began = time.time()
-        shop.reader.follow(PAGE, heading, 1)
+        shop.reader.follow(PAGE, heading, 1, 2)
         for worker in nodes.workers(run.product):
             worker.power_off()
         for worker in nodes.workers(run.product):
             worker.boot()
-        shop.reader.follow(PAGE, heading, 3, 4)
+        shop.reader.follow(PAGE, heading, 4, 5)
     _judge(shop, results, began)
 
 

@@ -63,6 +63,14 @@ def test_time_counts_from_the_loss_of_the_followers_and_not_of_the_controller(se
         assert fail_leader(REDIS, seed, 10, steps).outcome.violations == {}
 
 
+@pytest.mark.parametrize("hooks", [(), ("reconfigure",)], ids=["restarts", "reconfigures"])
+@pytest.mark.parametrize(("seed", "ring_size", "seconds"), [(8, 10, 5.5), (12, 10, 5.5), (11, 3, 4.5), (15, 3, 3.5)])
+def test_successor_does_not_write_too_early_if_the_members_suspect_the_leader_at_once(seed, ring_size, seconds, hooks):
+    setup = replace(REDIS, package=replace(REDIS.package, hooks=frozenset(hooks)))
+    steps = [Step(seed % 3, "block_node", LEADER, 200), Step(seconds, "cut_off", LEADER, 200)]
+    assert fail_leader(setup, seed, ring_size, steps).facts.overlaps == []
+
+
 @pytest.mark.parametrize("seed", SEEDS)
 def test_leader_with_a_follower_on_its_side_gets_the_time_to_step_down(seed):
     """Only its Supervisor stops such a leader."""

@@ -24,14 +24,14 @@ def starve_followers(seconds):
     return [Step(0, "block_node", follower, seconds) for follower in (FOLLOWER, LAST_FOLLOWER)]
 
 
-def delete_leader(setup, seed, steps, *, after=()):
+def delete_leader(setup, seed, steps, *, wait=0, after=()):
     """Return the run, for how long the leader kept running, and whether it had stepped down by then."""
     run = Run(History(seed, setup, ()))
     with closing(run.cluster) as cluster:
         assert cluster.wait(lambda: cluster.workload.is_available)
         cluster.run(10)
-        leader, process, began = cluster.labeled, cluster.labeled.running, cluster.clock.now
-        for step in (*steps, Step(0, "delete_pod", LEADER), *after):
+        leader, process, began = cluster.labeled, cluster.labeled.running, cluster.clock.now + wait
+        for step in (*steps, Step(wait, "delete_pod", LEADER), *after):
             cluster.run(step.wait)
             run.actions.take(step)
         followed = {process.census_leader}
@@ -52,10 +52,18 @@ def test_leader_keeps_running_until_slow_followers_can_take_over(setup, seconds,
 
 
 def test_standby_asks_the_leader_to_wait_until_it_has_the_lease():
-    run, ran_for, has_stepped_down = delete_leader(REDIS, 0, [Step(0, "kill_controller", "", 60)])
+    run, ran_for, has_stepped_down = delete_leader(REDIS, 0, [Step(0, "kill_controller", "", 60)], wait=4)
     assert (has_stepped_down, run.facts.losses, 9 < ran_for < 20) == (True, [], True)
 
 
+@pytest.mark.parametrize("seed", range(3))
+def test_leader_that_is_cut_off_while_it_waits_stops_before_it_is_replaced(seed):
+    run, _, _ = delete_leader(REDIS, seed, [], after=[Step(0.8, "cut_off", LEADER, 100)])
+    run.judge()
+    assert run.facts.overlaps == []
+
+
+@pytest.mark.parametrize("is_old", [False, True], ids=["young ring", "old ring"])
 @pytest.mark.parametrize(
     ("setup", "steps"),
     [
@@ -67,6 +75,8 @@ def test_standby_asks_the_leader_to_wait_until_it_has_the_lease():
     ],
     ids=["quick handover", "single pod", "suitability hook", "no controller", "scaled to zero"],
 )
-def test_leader_that_has_nothing_to_wait_for_stops_after_its_sleep(setup, steps):
+def test_leader_that_has_nothing_to_wait_for_stops_after_its_sleep(setup, steps, is_old, monkeypatch):
+    if is_old:
+        monkeypatch.setattr("testbed.rings.model.client.LARGE_RING", 0)
     _, ran_for, _ = delete_leader(setup, 0, steps)
     assert ran_for < LEADER_SLEEP_SECONDS + max(VARIED.stop) + 0.2

@@ -82,7 +82,7 @@ spec:
           for launcher in /hab/pkgs/*/*-launcher/*/*/bin/*-launch; do :; done
           [ -e "$launcher" ] || launcher=hab
           exec "$launcher" "$@"
-        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"096ce90f654b84c3","added":{"args":["--group=blue","--org=acme","--topology=leader","--bind=db:postgresql.default@acme","--bind=cache:redis.blue","--binding-mode=relaxed","--strategy=rolling","--update-condition=track-channel","--channel=stable","--url=https://bldr.example.com","--service-update-period=300","--health-check-interval=15","--shutdown-timeout=20","--json-logging","--event-stream-application=shop","--event-stream-environment=production","--event-stream-site=frankfurt","--event-stream-url=automate.example.com:4222","--event-meta=team=payments","--event-meta=tier=1","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_LAUNCH_BINARY","HAB_RING_KEY","HAB_AUTH_TOKEN","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_AUTOMATE_AUTH_TOKEN"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers","habitat-launch-script"],"volumeMounts":["/habitat","/habitat-launch-script"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology","habitat.sh/leader-fenced-after"],"annotations":["habitat.sh/launch-script"]},"created":["args","env","ports","readinessProbe","startupProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,3017655056,155659127,866495483,2507484197,3274608466,2387667308,1909580199,953502341,2966709468,3198649610,3775128237,3764892203],"ports":[689753926,4150541527,1944278206],"readinessProbe":[3850966113,821479608],"startupProbe":[986938903,4174605796],"lifecycle":[2934998313],"volumes":[3846790771,769165639],"volumeMounts":[550353942,4259250637],"labels":[2180743751,1199329878,4134804917,1547530184,918954651],"annotations":[233079293]},"ports":{"gossip_port":19638,"http_port":19631}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"096ce90f654b84c3","added":{"args":["--group=blue","--org=acme","--topology=leader","--bind=db:postgresql.default@acme","--bind=cache:redis.blue","--binding-mode=relaxed","--strategy=rolling","--update-condition=track-channel","--channel=stable","--url=https://bldr.example.com","--service-update-period=300","--health-check-interval=15","--shutdown-timeout=20","--json-logging","--event-stream-application=shop","--event-stream-environment=production","--event-stream-site=frankfurt","--event-stream-url=automate.example.com:4222","--event-meta=team=payments","--event-meta=tier=1","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_LAUNCH_BINARY","HAB_RING_KEY","HAB_AUTH_TOKEN","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_AUTOMATE_AUTH_TOKEN"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers","habitat-launch-script"],"volumeMounts":["/habitat","/habitat-launch-script"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology","habitat.sh/leader-fenced-after"],"annotations":["habitat.sh/launch-script"]},"created":["args","env","ports","readinessProbe","startupProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,3017655056,155659127,866495483,2507484197,3274608466,2387667308,1909580199,953502341,2966709468,3198649610,3775128237,3764892203],"ports":[689753926,4150541527,1944278206],"readinessProbe":[3850966113,821479608],"startupProbe":[986938903,4174605796],"lifecycle":[3748967688],"volumes":[3846790771,769165639],"volumeMounts":[550353942,4259250637],"labels":[2180743751,1199329878,4134804917,1547530184,918954651],"annotations":[233079293]},"ports":{"gossip_port":19638,"http_port":19631}}'
     spec:
       containers:
         - name: web
@@ -220,13 +220,18 @@ spec:
                       for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
                       unset http_proxy https_proxy
                       read -r member </hab/sup/default/MEMBER_ID
-                      is_asked=
-                      while [ "$member" ]; do
-                        if state=$(timeout 3 wget -q -O - --header "Authorization: Bearer $HAB_SUP_GATEWAY_AUTH_TOKEN" "http://127.0.0.1:19631/butterfly"); then case $state in *"keep-running-$member"*) is_asked=1 ;; *) is_asked= ;; esac; fi
-                        [ "$is_asked" ] || break
+                      request='' now=$since renewed=$since
+                      while [ "$member" ] && [ $((now - since)) -lt 14 ]; do
+                        if state=$(timeout 3 wget -q -O - --header "Authorization: Bearer $HAB_SUP_GATEWAY_AUTH_TOKEN" "http://127.0.0.1:19631/butterfly"); then
+                          latest=$(printf %s "$state" | grep -o "keep-running-$member-[0-9]*")
+                          [ "$latest" = "$request" ] || request=$latest renewed=$now
+                        else
+                          [ $? -ge 124 ] || break
+                          IFS=. read -r renewed _ </proc/uptime
+                        fi
+                        if [ ! "$request" ] || [ $((now - renewed)) -ge 6 ]; then break; fi
                         sleep 0.3 || sleep 1
                         IFS=. read -r now _ </proc/uptime
-                        [ $((now - since)) -lt 14 ] || break
                       done
                     ) >/dev/null 2>&1
                     IFS=. read -r now _ </proc/uptime

@@ -55,6 +55,11 @@ def test_own_time_stays(new, api):
     assert new(*REDIS, "--config=min-slaves-max-lag = 30").annotations[FENCED] == "32"
 
 
+def test_own_eviction_policy_stays(new, api):
+    new(*REDIS, "--no-recommended").apply(api).objects["PodDisruptionBudget"]["spec"][POLICY] = "IfHealthyBudget"
+    assert added(new(*REDIS, "--recommended"))[1] != "AlwaysAllow"
+
+
 def test_group_without_claims_loses_the_policy_when_it_grows(new, api):
     new(*WEB, "--topology=leader", "--replicas=1").apply(api)
     assert added(new(*WEB, "--topology=leader", "--replicas=3")) == (None, None)

@@ -11,6 +11,7 @@ import pytest
 from testbed.rings.model.pods import NOW
 from tests.rings.leaders.groups import ALL, FENCING, HELD, WITHOUT_1, ended, group, member, new, silent, state, view
 from webhook.rings.gossip.reported import Position
+from webhook.rings.gossip.reported_services import LoadedService
 from webhook.rings.leaders import rules, timings
 from webhook.rings.leaders.evidence.member import Member
 from webhook.rings.leaders.record import Phase, Record
@@ -200,6 +201,7 @@ def test_fenced_leader_needs_no_time_to_step_down() -> None:
 
 
 FENCES_ITSELF = silent(1, 1, fenced_after=5, **FAR)
+RECONFIGURES = LoadedService("web.default", has_reconfigure_hook=True)
 
 
 @pytest.mark.parametrize(
@@ -212,6 +214,7 @@ FENCES_ITSELF = silent(1, 1, fenced_after=5, **FAR)
         (FENCES_ITSELF, (*FOLLOWERS, ended(4, node="other")), 4),
         (FENCES_ITSELF, (FOLLOWERS[0], new(3, WITHOUT_1, age=0)), STEP_DOWN - 1),
         (FENCES_ITSELF, (FOLLOWERS[0], replace(FOLLOWERS[1], returned_at=NOW)), 5),
+        (FENCES_ITSELF, (FOLLOWERS[0], member(3, WITHOUT_1, service=RECONFIGURES)), pytest.approx(7.1)),
         (replace(FENCES_ITSELF, min_fenced_after=9), FOLLOWERS, 8),
         (FENCES_ITSELF, (FOLLOWERS[0], replace(FOLLOWERS[1], min_fenced_after=math.inf)), STEP_DOWN - 1),
     ],
@@ -223,6 +226,7 @@ FENCES_ITSELF = silent(1, 1, fenced_after=5, **FAR)
         "a container has ended elsewhere",
         "a follower was deleted by force",
         "a follower has just left its side",
+        "a follower takes over without a restart",
         "its settings allow more",
         "the settings turn it off",
     ],

@@ -52,6 +52,10 @@ class Ring:
     def heal(self, **connections: dict[str, Disconnect]) -> RoundResult:
         return self.runner.run(self.pods.values(), NOW + self.lab.clock.now, **connections)
 
+    def decisions(self) -> list[Message]:
+        """Run one round, and return what it has sent, except to the hook of a deleted leader."""
+        return [message for message in self.heal().sent if message.kind is not MessageKind.KEEP_RUNNING]
+
     def heal_after_exit(self, address: str) -> RoundResult:
         """Run the round that follows when a pod closes the controller's idle connection."""
         return self.heal(disconnected={self.pods[address].uid: Disconnect(0, by_peer=True)})
@@ -193,14 +197,13 @@ def test_deleted_leader_leaves_its_service_and_is_then_replaced_without_an_elect
     address = ring.leader_address()
     ring.change(address, terminating_or_finished=True)
     assert [message.kind for message in ring.sent(1)] == [MessageKind.KEEP_RUNNING], "it still has the label"
-    assert not ring.heal().sent, "it has only just lost the label"
+    assert not ring.decisions(), "it has only just lost the label"
     ring.lab.run(HANDOVER_DELAY + STEP)
-    assert [message.recipient.pod.address for message in ring.heal().sent] == [address]
+    assert [message.recipient.pod.address for message in ring.decisions()] == [address]
     ring.lab.run(3)
     former = ring.processes[address]
     assert leader(former) != former.identity == leader(*(p for p in ring.processes.values() if p is not former))
-    result = ring.heal()
-    assert [message.kind for message in result.sent] == [MessageKind.KEEP_RUNNING, *[MessageKind.FAILOVER] * 2]
+    assert [message.kind for message in ring.decisions()] == [MessageKind.FAILOVER, MessageKind.FAILOVER]
     terminating = ring.processes.pop(address)
     ring.lab.clock.after(1.0, terminating.terminate)
     for _ in range(200):
@@ -387,11 +390,11 @@ def test_handover_is_not_undone_by_a_late_rumor_about_the_former_leader(ring: Ri
     old_result = elected(former.identity, former)
     ring.change(address, **cause)
     ring.round()  # The leader loses its label.
-    while len(sent := ring.heal().sent) < len(others):
+    while len(sent := ring.decisions()) < len(others):
         ring.lab.run(STEP)
     for process in others:
         ring.lab.tell(process, old_result)
-    assert {process.elections[process.group].leader for process in others} == {sent[-1].subject.member_id}
+    assert {process.elections[process.group].leader for process in others} == {sent[0].subject.member_id}
 
 
 def test_failover_is_not_undone_by_a_late_rumor_about_the_former_leader(ring: Ring) -> None:

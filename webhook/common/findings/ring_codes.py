@@ -206,7 +206,10 @@ class RingCode(FindingKind, Enum):
     MAJORITY_ON_ONE_NODE = (
         "MajorityOnOneNode",
         Severity.NOTE,
-        "One node runs most pods of a leader group or a cluster. If that node fails, the others cannot elect a leader.",
+        (
+            "One node runs most pods of a leader group or a clustered service. If that node fails, the other pods "
+            "cannot elect a leader."
+        ),
         (
             "If the new pod returns to that node, add topologySpreadConstraints for kubernetes.io/hostname, and check "
             "that its volume can move."
@@ -215,7 +218,10 @@ class RingCode(FindingKind, Enum):
     MAJORITY_IN_ONE_ZONE = (
         "MajorityInOneZone",
         Severity.NOTE,
-        "One zone has most pods of a leader group or a cluster. If that zone fails, the others cannot elect a leader.",
+        (
+            "One zone has most pods of a leader group or a clustered service. If that zone fails, the other pods "
+            "cannot elect a leader."
+        ),
         f"Spread the pods over the zones: {_MAINTENANCE}#zones",
         Trait.STATUS_ONLY,
     )
@@ -431,8 +437,8 @@ class RingCode(FindingKind, Enum):
         "DrainBlocked",
         Severity.NOTE,
         (
-            "A drain would never finish, because a PodDisruptionBudget allows no eviction of a pod, or several budgets "
-            "select the pod."
+            "A drain would never finish, because a PodDisruptionBudget allows no eviction, or waits for a broken pod, "
+            "or because several budgets select one pod."
         ),
         "Give each pod one budget that selects its whole workload, and repair pods that are not Ready.",
         Trait.STATUS_ONLY,

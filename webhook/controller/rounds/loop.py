@@ -35,7 +35,11 @@ _MAX_RINGS_PER_SECOND = 10
 _DEBOUNCE_SECONDS, _DEBOUNCE_MEMBERS_PER_SECOND = 0.05, 500
 """Containers that start or end together are handled in one round. Large rings, whose rounds cost more, wait longer."""
 
-_ACTIONS_OF_STANDBY = {MessageKind.SERVICE_BIND: "bind repeated", MessageKind.SUSPICION: "suspicion passed on"}
+_ACTIONS_OF_STANDBY = {
+    MessageKind.SERVICE_BIND: "bind repeated",
+    MessageKind.SUSPICION: "suspicion passed on",
+    MessageKind.KEEP_RUNNING: "leader kept running",
+}
 
 
 @dataclass(eq=False)

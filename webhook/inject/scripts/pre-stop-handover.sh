@@ -2,21 +2,27 @@
 # because the pod leads and is still handing over (webhook/rings/leaders/effects/keep_running.py). Without a request,
 # as in a follower, after a failed liveness probe, or without a controller, the hook continues at once.
 #
-# The last query starts within SECONDS. `waited` is the time that this part has taken.
+# A request expires after EXPIRY seconds, so that a leader that is cut off stops before it is replaced. The controller
+# renews it with a higher number. The last query starts within SECONDS. `waited` is the time that this part has taken.
 
 IFS=. read -r since _ </proc/uptime
 (
   for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
   unset http_proxy https_proxy
   read -r member </hab/sup/default/MEMBER_ID
-  is_asked=
-  while [ "$member" ]; do
-    # A busy Supervisor may respond too late, which withdraws no request.
-    if state=$(__WGET__); then case $state in *"__REQUEST__$member"*) is_asked=1 ;; *) is_asked= ;; esac; fi
-    [ "$is_asked" ] || break
+  request='' now=$since renewed=$since
+  while [ "$member" ] && [ $((now - since)) -lt __SECONDS__ ]; do
+    if state=$(__WGET__); then
+      latest=$(printf %s "$state" | grep -o "__REQUEST__$member-[0-9]*")
+      [ "$latest" = "$request" ] || request=$latest renewed=$now
+    else
+      # A lower status than that of a timeout means that the Supervisor has ended. A busy one takes in no renewal.
+      [ $? -ge 124 ] || break
+      IFS=. read -r renewed _ </proc/uptime
+    fi
+    if [ ! "$request" ] || [ $((now - renewed)) -ge __EXPIRY__ ]; then break; fi
     sleep 0.3 || sleep 1
     IFS=. read -r now _ </proc/uptime
-    [ $((now - since)) -lt __SECONDS__ ] || break
   done
 ) >/dev/null 2>&1
 IFS=. read -r now _ </proc/uptime

@@ -26,13 +26,14 @@ def with_maintenance(workload: WorkloadOptions, flags: WorkloadOptions, existing
     # A budget that is deleted or unreadable was printed together with the annotation, if there is one.
     policy = mapping(budget.raw, "spec").get("unhealthyPodEvictionPolicy")
     has_policy = policy == "AlwaysAllow" if budget else has_annotation
+    adopts_policy = is_wanted and policy is None
     # Without claims, pods that are not Ready may have the last copies. A single pod can be evicted anyway when Ready.
     eviction_is_safe = workload.has_claims or workload.replicas == 1
     return replace(
         workload,
         takes_new_defaults=is_wanted,
         fenced_after=_fenced_after(workload) if is_wanted or has_annotation else None,
-        evicts_unready=eviction_is_safe and (is_wanted or has_policy),
+        evicts_unready=eviction_is_safe and (adopts_policy or has_policy),
     )
 
 

@@ -14,6 +14,7 @@ from typing import Any, TypedDict, TypeVar
 import msgspec
 import orjson
 
+from webhook.inject.shutdown import KEEP_RUNNING
 from webhook.rings.core.service import GOSSIP_PORT
 from webhook.rings.gossip.reported import (
     MAX_ENTRIES,
@@ -128,7 +129,7 @@ def parse_large_state(body: memoryview, focus: Focus) -> ReportedState:
     elections = {
         group: msgspec.to_builtins(entry)
         for group, entry in msgspec.json.decode(parts.election, type=_Elections).list.items()
-        if group in focus.groups or group.partition("@")[0] in focus.ring_groups
+        if group in focus.groups or group.partition("@")[0].removeprefix(KEEP_RUNNING) in focus.ring_groups
     }
     all_services = msgspec.json.decode(parts.service, type=_Services).list
     services = {group: all_services[group] for group in (*elections, *focus.groups) if all_services.get(group)}

@@ -45,7 +45,9 @@ def decide(group: Group, before: GroupState, handover_delay: float = timings.HAN
         decision = _control(group, failover.with_failure(group, updates.updated(group, before)), handover_delay)
         if not rules.dead_members_may_depart(group, decision.state.record):
             decision = _without_departures(decision)
-        hints = *keep_running.requests(group, decision.state), *suspicion.about_lost_leader(group, before.record)
+        # A handover may begin as soon as its prerequisite is met, so the leader must not be released before that.
+        requests = () if decision.prerequisite else keep_running.requests(group, decision.state)
+        hints = *requests, *suspicion.about_lost_leader(group, before.record)
         decision = replace(decision, messages=[*hints, *decision.messages])
     record = decision.state.record
     if (since := waiting.changing_since(group, before.record, record)) != record.changing_since:

@@ -162,6 +162,8 @@ def _fences_itself_at(group: Group, record: Record, lost_at: float) -> float:
 
     One follower on its side is enough for it to continue. So each member that it has known must report that it has
     lost the leader, too. A member that is back from the same cut may have replicated until then.
+
+    That time can be one probe too early. A successor that restarts in its new role needs longer than that anyway.
     """
     leader = group.running_leader(record)
     others = [m for m in group.members if m is not leader and (m.may_run or _may_have_restarted(group, m))]
@@ -170,7 +172,8 @@ def _fences_itself_at(group: Group, record: Record, lost_at: float) -> float:
     if leader.pod.fenced_after is None or not is_alone or not are_all_found:
         return math.inf
     seconds = max(leader.pod.fenced_after, *(member.min_fenced_after for member in group.members))
-    return max([lost_at, *(member.returned_at for member in others)]) + seconds
+    margin = timings.EARLY_ESTIMATE if any(member.has_reconfigure_hook for member in others) else 0.0
+    return max([lost_at + margin, *(member.returned_at for member in others)]) + seconds
 
 
 def has_stepped_down(group: Group, former: Member, notified_at: float | None = None) -> bool:

@@ -1,10 +1,10 @@
-"""Decide what a controller without the Lease does for a group. It holds elections, and passes on suspicions."""
+"""Decide what a controller without the Lease does for a group. It sends only messages that decide nothing."""
 
 from __future__ import annotations
 
 from webhook.rings.leaders import rules
 from webhook.rings.leaders.data import in_sync
-from webhook.rings.leaders.effects import messages, suspicion
+from webhook.rings.leaders.effects import keep_running, messages, suspicion
 from webhook.rings.leaders.evidence.group import Group
 from webhook.rings.leaders.record import NO_RECORD, Obstacle, Record
 from webhook.rings.leaders.state import Leadership
@@ -17,8 +17,10 @@ def stand_by(group: Group, record: Record) -> Leadership:
         return Leadership(settled=True)
     holds = _needed_holds(group, record)
     is_safe = _is_held(group) or (_is_led(group, record) and not holds)
-    sent = [*suspicion.about_lost_leader(group, record), *holds]
-    return Leadership(messages=sent, settled=is_safe and not _has_starting_member(group))
+    sent = [*keep_running.renewals(group), *suspicion.about_lost_leader(group, record), *holds]
+    is_leader_deleted = any(m.pod.leader_label and m.pod.terminating_or_finished for m in group.members)
+    is_changing = _has_starting_member(group) or is_leader_deleted or keep_running.waiting(group)
+    return Leadership(messages=sent, settled=is_safe and not is_changing)
 
 
 def _needed_holds(group: Group, record: Record) -> list[Message]:

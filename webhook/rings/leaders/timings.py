@@ -9,6 +9,9 @@ SUSPICION = 2 * PROBE_SECONDS
 FIRST_SUSPICION = PROBE_SECONDS / 2
 """No member suspects a leader sooner after it has lost it."""
 
+EARLY_ESTIMATE = PROBE_SECONDS
+"""The members can lose a leader this much later than the controller estimates."""
+
 REFUTATION = 2 * PROBE_SECONDS
 """A member hears of a false suspicion in one probe, and refutes it in the next."""
 

@@ -6,6 +6,7 @@ import threading
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass, field
 
+from webhook.inject.shutdown import KEEP_RUNNING
 from webhook.rings.core.pods import RingPod
 from webhook.rings.gossip.reported import HEALTH_HOOK, Focus, Position, ReportedState, SupervisorIdentity
 from webhook.rings.gossip.rumors import AppliedName
@@ -347,8 +348,8 @@ def _count_entries(state: ReportedState) -> int:
 
 
 def _truncate(state: ReportedState, group: str) -> ReportedState:
-    """Return only the election of one group, and its members unless they are too many."""
-    elections = {group: state.elections[group]} if group in state.elections else {}
+    """Return only the elections of one group, and its members unless they are too many."""
+    elections = {name: state.elections[name] for name in (group, KEEP_RUNNING + group) if name in state.elections}
     member_ids = state.groups.get(group, frozenset())
     if len(member_ids) > _MAX_MEMBERS_KEPT:
         return ReportedState({}, elections, truncated=True)

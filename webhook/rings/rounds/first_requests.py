@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
+from webhook.inject.lifecycle import LEADER_SLEEP_SECONDS
 from webhook.rings.core.pods import RingPod, leader_groups
 from webhook.rings.leaders.effects import keep_running
 from webhook.rings.observation.registry import SupervisorRegistry
@@ -20,13 +21,13 @@ class FirstRequests:
     """Sends one request to each deleted leader of a ring."""
 
     registry: SupervisorRegistry
-    _delivered: set[str] = field(default_factory=set)
-    """The uids of those leaders that have it."""
+    _tries_until: dict[str, float] = field(default_factory=dict)
+    """When the hook of each of those leaders has stopped sleeping, by pod uid, or 0 if it has the request."""
 
     def send(self, pods: Sequence[RingPod], now: float) -> None:
         leaders = [pod for group in leader_groups(pods).values() for pod in group if _may_hand_over(pod, group)]
-        self._delivered &= {pod.uid for pod in leaders}
-        known = {pod.uid: self.registry.last_known(pod.uid) for pod in leaders if pod.uid not in self._delivered}
+        self._tries_until = {pod.uid: self._tries_until.get(pod.uid, now + LEADER_SLEEP_SECONDS) for pod in leaders}
+        known = {uid: self.registry.last_known(uid) for uid, deadline in self._tries_until.items() if now < deadline}
         due = [pod for pod in leaders if pod.uid in known and known[pod.uid].member_id]
 
         def deliver(pod: RingPod) -> bool:
@@ -35,7 +36,7 @@ class FirstRequests:
             return self.registry.client.send(pod, rumor) is None
 
         results = self.registry.map_pods(deliver, due)
-        self._delivered.update(pod.uid for pod, is_delivered in zip(due, results, strict=True) if is_delivered)
+        self._tries_until |= {pod.uid: 0.0 for pod, is_delivered in zip(due, results, strict=True) if is_delivered}
 
 
 def _may_hand_over(pod: RingPod, group: Sequence[RingPod]) -> bool:

@@ -22,7 +22,7 @@ from webhook.rings.observation.supervisors import LiveSupervisor
 _MAX_MESSAGES_PER_ROUND = 64
 """A large ring whose pods all start at once takes several rounds."""
 
-_DECIDE_NOTHING = (MessageKind.HOLD, MessageKind.SUSPICION)
+_DECIDE_NOTHING = (MessageKind.HOLD, MessageKind.SUSPICION, MessageKind.KEEP_RUNNING)
 
 _Identities = Mapping[RingPod, SupervisorIdentity | ProbeError]
 

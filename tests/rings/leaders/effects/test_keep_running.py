@@ -6,53 +6,73 @@ import pytest
 
 from testbed.rings.model.client import GROUP
 from testbed.rings.model.pods import NOW
-from tests.rings.leaders.groups import ALL, ended, group, member, silent, state
+from tests.rings.leaders.groups import ALL, ended, group, member, sent, silent, state
 from webhook.rings.gossip.reported import Election
 from webhook.rings.gossip.rumors import NO_CANDIDATE
-from webhook.rings.leaders.effects.keep_running import requests
-from webhook.rings.leaders.state import ChangeReason, Handover
+from webhook.rings.leaders.effects.keep_running import renewals, requests
+from webhook.rings.leaders.machine import decide
+from webhook.rings.leaders.state import ChangeReason, Handover, Prerequisite
 
 NAME = f"keep-running-{GROUP}"
 HANDING_OVER = replace(state(), handover=Handover("u2", ChangeReason.POD_DELETED, NOW, 1.5))
 
 
-def deleted(number=1, last="", **fields):
-    elections = {NAME: Election(NAME, 7, last, finished=True)} if last else {}
+T = int(NOW)
+ASKS, WITHDRAWS = [(f"keep-running-id1-{T}", T)], [(NO_CANDIDATE, T)]
+
+
+def deleted(number=1, asked="", term=T - 1, **fields):
+    elections = {NAME: Election(NAME, term, f"keep-running-{asked}-{term}", finished=True)} if asked else {}
     return member(number, replace(ALL, elections=ALL.elections | elections), terminating_or_finished=True, **fields)
 
 
-@pytest.mark.parametrize(
-    ("members", "before", "expected"),
-    [
-        ((deleted(), member(2)), HANDING_OVER, [("keep-running-id1", 1)]),
-        ((deleted(last="keep-running-id9"), member(2)), HANDING_OVER, [("keep-running-id1", 8)]),
-        ((deleted(last="keep-running-id1"), member(2)), HANDING_OVER, []),
-        ((deleted(last="keep-running-id1"), member(2)), state(leader=2), [(NO_CANDIDATE, 8)]),
-        ((deleted(), silent(2, 1)), state(), [("keep-running-id1", 1)]),
-        ((deleted(), silent(2, 1, ready=False)), state(), []),
-        ((deleted(), silent(2, 1, terminating_or_finished=True)), state(), []),
-        ((deleted(), silent(2, 1)), state(1), []),
-        ((deleted(hooks=frozenset({"suitability"})), silent(2, 1)), state(), []),
-        ((member(1), deleted(3, last="keep-running-id1")), HANDING_OVER, []),
-        ((deleted(), member(2)), state(), []),
-        ((deleted(), ended(2, ready=True)), state(), []),
-        ((member(1, None, terminating_or_finished=True), member(2)), HANDING_OVER, []),
-    ],
-    ids=[
-        "handover",
-        "after another leader",
-        "already asked",
-        "successor appointed",
-        "slow follower",
-        "follower not Ready",
-        "follower deleted",
-        "follower without data",
-        "suitability hook",
-        "switchover beside a deleted follower",
-        "follower answers, but does not take over",
-        "follower has ended",
-        "leader not probed",
-    ],
-)
+def rumors(messages):
+    return [(message.rumor.candidate, message.rumor.term) for message in messages]
+
+
+CASES = {
+    "handover": ((deleted(), member(2)), HANDING_OVER, ASKS),
+    "after another leader": ((deleted(asked="id9"), member(2)), HANDING_OVER, ASKS),
+    "just asked": ((deleted(asked="id1"), member(2)), HANDING_OVER, []),
+    "renewal": ((deleted(asked="id1", term=T - 2), member(2)), HANDING_OVER, ASKS),
+    "another clock is ahead": (
+        (deleted(asked="id1", term=T + 60), member(2)),
+        HANDING_OVER,
+        [(f"keep-running-id1-{T + 61}", T + 61)],
+    ),
+    "successor appointed": ((deleted(asked="id1"), member(2)), state(leader=2), WITHDRAWS),
+    "slow follower": ((deleted(), silent(2, 1)), state(), ASKS),
+    "follower not Ready": ((deleted(), silent(2, 1, ready=False)), state(), []),
+    "follower deleted": ((deleted(), silent(2, 1, terminating_or_finished=True)), state(), []),
+    "follower without data": ((deleted(), silent(2, 1)), state(1), []),
+    "follower answers, but does not take over": ((deleted(), member(2)), state(), []),
+    "follower has ended": ((deleted(), ended(2, ready=True)), state(), []),
+    "suitability hook": ((deleted(hooks=frozenset({"suitability"})), silent(2, 1)), state(), []),
+    "switchover beside a deleted follower": ((member(1), deleted(3, asked="id1")), HANDING_OVER, []),
+    "leader not probed": ((member(1, None, terminating_or_finished=True), member(2)), HANDING_OVER, []),
+}
+
+
+@pytest.mark.parametrize(("members", "before", "expected"), CASES.values(), ids=CASES)
 def test_deleted_leader_waits_only_for_a_handover_that_can_happen(members, before, expected):
-    assert [(m.rumor.candidate, m.rumor.term) for m in requests(group(*members), before)] == expected
+    assert rumors(requests(group(*members), before)) == expected
+
+
+@pytest.mark.parametrize(
+    ("members", "expected"),
+    [
+        ((deleted(asked="id1", term=T - 2), member(2), silent(3, 1)), ASKS),
+        ((deleted(asked="id9", term=T - 2), member(2)), []),
+        ((deleted(asked="id1", term=T - 2), silent(2, 1)), []),
+    ],
+    ids=["asked", "not asked", "cut off together"],
+)
+def test_standby_only_renews_a_request(members, expected):
+    assert rumors(renewals(group(*members))) == expected
+
+
+def test_request_stays_while_the_controller_confirms_the_pods_for_a_handover():
+    members = deleted(asked="id1", leader_label="true"), member(2), member(3)
+    decision = decide(group(*members, pods_confirmed=False), state())
+    assert decision.prerequisite is Prerequisite.CONFIRM_PODS
+    assert "1 may stop" not in sent(decision)

@@ -2,7 +2,8 @@
 
 The kubelet updates no file of a pod that is terminating, so the request travels through the pod's Supervisor. It has
 the form of an election in a group without members, which a Supervisor only stores and reports
-(testbed/supervisor.md#elections). The hook waits while the candidate of that election names its own member.
+(testbed/supervisor.md#elections). The hook waits while the candidate of that election names its own member, and
+keeps changing.
 """
 
 from __future__ import annotations
@@ -10,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from webhook.inject.shutdown import KEEP_RUNNING
+from webhook.inject.shutdown import EXPIRY_SECONDS, KEEP_RUNNING
 from webhook.rings.gossip.rumors import NO_CANDIDATE, ElectionRumor
 from webhook.rings.leaders import rules
 from webhook.rings.leaders.evidence.group import Group
@@ -18,27 +19,54 @@ from webhook.rings.leaders.evidence.member import Member
 from webhook.rings.leaders.state import GroupState
 from webhook.rings.messages import Message, MessageKind
 
+_RENEWAL_SECONDS = EXPIRY_SECONDS / 3
+
 
 def request(group_name: str, member_id: str, term: int) -> ElectionRumor:
     """Return the rumor that makes a member wait."""
-    return ElectionRumor(KEEP_RUNNING + member_id, KEEP_RUNNING + group_name, term)
+    return ElectionRumor(f"{KEEP_RUNNING}{member_id}-{term}", KEEP_RUNNING + group_name, term)
 
 
 def requests(group: Group, state: GroupState) -> Iterator[Message]:
     """Yield the messages that make a terminating member wait, or let it stop."""
     for member in group.members:
-        if member.pod.terminating_or_finished and member.supervisor and member.report:
-            last = member.report.elections.get(KEEP_RUNNING + group.name)
-            rumor = request(group.name, member.member_id, last.term + 1 if last else 1)
-            is_needed = _is_needed(group, state, member)
-            if is_needed != (last is not None and last.candidate == rumor.candidate):
-                rumor = rumor if is_needed else replace(rumor, candidate=NO_CANDIDATE)
-                yield Message(MessageKind.KEEP_RUNNING, member.supervisor, rumor)
+        if member.pod.terminating_or_finished:
+            yield from _update(group, member, is_needed=_is_needed(group, state, member))
+
+
+def waiting(group: Group) -> list[Member]:
+    """Return the members whose request a standby renews. It renews none if it may be cut off together with them."""
+    is_connected = any(member.report for member in group.staying)
+    return [member for member in group.members if is_connected and _is_asked(group, member)]
+
+
+def renewals(group: Group) -> Iterator[Message]:
+    """Yield the messages of a standby, which keep a request from expiring while the Lease moves."""
+    for member in waiting(group):
+        yield from _update(group, member, is_needed=True)
+
+
+def _update(group: Group, member: Member, *, is_needed: bool) -> Iterator[Message]:
+    if member.supervisor is None or member.report is None:
+        return
+    last, is_asked = member.report.elections.get(KEEP_RUNNING + group.name), _is_asked(group, member)
+    last_term = last.term if last else 0
+    # The term is the time of the request, unless the clocks of the controllers differ.
+    rumor = request(group.name, member.member_id, max(last_term + 1, int(group.now)))
+    if is_needed and not (is_asked and abs(group.now - last_term) < _RENEWAL_SECONDS):
+        yield Message(MessageKind.KEEP_RUNNING, member.supervisor, rumor)
+    elif is_asked and not is_needed:
+        yield Message(MessageKind.KEEP_RUNNING, member.supervisor, replace(rumor, candidate=NO_CANDIDATE))
+
+
+def _is_asked(group: Group, member: Member) -> bool:
+    last = member.report.elections.get(KEEP_RUNNING + group.name) if member.report else None
+    return last is not None and last.candidate == request(group.name, member.member_id, last.term).candidate
 
 
 def _is_needed(group: Group, state: GroupState, member: Member) -> bool:
     """Return whether a member is handing over, or can do so as soon as a Ready follower answers again."""
     if member is not group.running(state.record.leader) or member.has_suitability_hook:
         return False
-    slow = (other for other in group.staying if other.is_ready and other.may_run and other.report is None)
+    slow = (other for other in group.staying if other.is_ready and other.report is None)
     return state.handover is not None or any(rules.has_the_data(group, state.record, other) for other in slow)

@@ -90,6 +90,11 @@ class Member:
         return self.supervisor is not None and self.supervisor.has_suitability_hook
 
     @property
+    def has_reconfigure_hook(self) -> bool:
+        """Whether its service changes its role without a restart."""
+        return bool(self.supervisor and self.supervisor.service and self.supervisor.service.has_reconfigure_hook)
+
+    @property
     def has_wrong_role(self) -> bool:
         """Whether its service has missed the result of an election."""
         return self.adoption is not None and bool(self.adoption.skipped)
