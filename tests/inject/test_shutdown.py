@@ -144,8 +144,8 @@ def test_container_without_a_launcher_stops_at_once(shell: list[str], tmp_path: 
 )
 def test_hook_waits_while_the_gateway_asks_for_that(shell, responses, requests, tmp_path: Path) -> None:
     """Each query takes three seconds on the hook's clock."""
-    commands = {"other": "echo keep-running-b2-1", "none": "echo zzz", "late": "exit 143", "refused": "exit 1"}
-    lines = [commands.get(name) or f"echo keep-running-{name.replace('own', 'a1')}" for name in responses]
+    commands = {"other": "echo keep-running:b2-1", "none": "echo zzz", "late": "exit 143", "refused": "exit 1"}
+    lines = [commands.get(name) or f"echo keep-running:{name.replace('own', 'a1')}" for name in responses]
     write(tmp_path / "responses", "\n".join(lines))
     write(tmp_path / "sup/default/MEMBER_ID", "a1")
     write(tmp_path / "uptime", "0.00 0.00\n")

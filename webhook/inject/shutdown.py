@@ -16,11 +16,13 @@ from webhook.inject.scripts import Script
 UNRESPONSIVE_SECONDS = 10
 """A Supervisor that does not act on a request for this long counts as hung. `hab` has the same limit."""
 
-KEEP_RUNNING = "keep-running-"
-"""A deleted leader waits while its gateway shows this text before its own member id and a number."""
+KEEP_RUNNING = "keep-running:"
+"""A deleted leader waits while its gateway shows this text before its own member id and a number. No package can
+have such a name."""
 
 EXPIRY_SECONDS = 6
-"""It stops waiting if that number stays the same for this long. That is before a successor can replace it."""
+"""It stops waiting if that number stays the same for this long. That is before a successor can replace it. The time
+begins again after a query that has timed out."""
 
 REQUEST_SECONDS = 3
 """The limit for one request to that gateway. A hung Supervisor delays the hook by this time."""

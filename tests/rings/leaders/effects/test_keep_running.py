@@ -13,16 +13,16 @@ from webhook.rings.leaders.effects.keep_running import renewals, requests
 from webhook.rings.leaders.machine import decide
 from webhook.rings.leaders.state import ChangeReason, Handover, Prerequisite
 
-NAME = f"keep-running-{GROUP}"
+NAME = f"keep-running:{GROUP}"
 HANDING_OVER = replace(state(), handover=Handover("u2", ChangeReason.POD_DELETED, NOW, 1.5))
 
 
 T = int(NOW)
-ASKS, WITHDRAWS = [(f"keep-running-id1-{T}", T)], [(NO_CANDIDATE, T)]
+ASKS, WITHDRAWS = [(f"keep-running:id1-{T}", T)], [(NO_CANDIDATE, T + 1)]
 
 
 def deleted(number=1, asked="", term=T - 1, **fields):
-    elections = {NAME: Election(NAME, term, f"keep-running-{asked}-{term}", finished=True)} if asked else {}
+    elections = {NAME: Election(NAME, term, f"keep-running:{asked}-{term}", finished=True)} if asked else {}
     return member(number, replace(ALL, elections=ALL.elections | elections), terminating_or_finished=True, **fields)
 
 
@@ -38,7 +38,7 @@ CASES = {
     "another clock is ahead": (
         (deleted(asked="id1", term=T + 60), member(2)),
         HANDING_OVER,
-        [(f"keep-running-id1-{T + 61}", T + 61)],
+        [(f"keep-running:id1-{T + 61}", T + 61)],
     ),
     "successor appointed": ((deleted(asked="id1"), member(2)), state(leader=2), WITHDRAWS),
     "slow follower": ((deleted(), silent(2, 1)), state(), ASKS),

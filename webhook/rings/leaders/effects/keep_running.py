@@ -56,7 +56,9 @@ def _update(group: Group, member: Member, *, is_needed: bool) -> Iterator[Messag
     if is_needed and not (is_asked and abs(group.now - last_term) < _RENEWAL_SECONDS):
         yield Message(MessageKind.KEEP_RUNNING, member.supervisor, rumor)
     elif is_asked and not is_needed:
-        yield Message(MessageKind.KEEP_RUNNING, member.supervisor, replace(rumor, candidate=NO_CANDIDATE))
+        # The term is above that of a renewal that the standby sends at the same time.
+        withdrawal = replace(rumor, candidate=NO_CANDIDATE, term=rumor.term + 1)
+        yield Message(MessageKind.KEEP_RUNNING, member.supervisor, withdrawal)
 
 
 def _is_asked(group: Group, member: Member) -> bool:
