@@ -260,7 +260,7 @@ class Kubelets(Generic[P]):
         own = (e.leader for e in elections if e.leader.startswith(f"{shutdown.KEEP_RUNNING}{process.identity}-"))
         latest = next(own, "")
         renewed_at = renewed_at if latest == request else now
-        if latest and now < min(deadline, renewed_at + shutdown.EXPIRY_SECONDS):
+        if latest and now < min(deadline, renewed_at + int(latest.rpartition("-")[2])):
             arguments = pod, deadline, removal_seconds, latest, renewed_at
             self.clock.after(_HANDOVER_POLL_SECONDS, self._wait_for_handover, *arguments)
         else:

@@ -137,15 +137,15 @@ def test_container_without_a_launcher_stops_at_once(shell: list[str], tmp_path: 
         (["late"], 1),
         (["own-1", "refused", "own-2"], 2),
         (["own-1", *["late"] * 3, "own-1", "none"], 6),
-        (["own-1"] * 9, 1 + shutdown.EXPIRY_SECONDS // 3),
+        (["own-1"] * 9, 3),
         ([f"own-{number}" for number in range(20)], (30 - shutdown.REQUEST_SECONDS) // 3),
     ],
     ids=["withdrawn", "for another member", "no response", "Supervisor ended", "busy", "expired", "until the limit"],
 )
 def test_hook_waits_while_the_gateway_asks_for_that(shell, responses, requests, tmp_path: Path) -> None:
-    """Each query takes three seconds on the hook's clock."""
-    commands = {"other": "echo keep-running:b2-1", "none": "echo zzz", "late": "exit 143", "refused": "exit 1"}
-    lines = [commands.get(name) or f"echo keep-running:{name.replace('own', 'a1')}" for name in responses]
+    """Each query takes three seconds on the hook's clock, and a request expires after six."""
+    commands = {"other": "echo keep-running:b2-1-6", "none": "echo zzz", "late": "exit 143", "refused": "exit 1"}
+    lines = [commands.get(name) or f"echo keep-running:{name.replace('own', 'a1')}-6" for name in responses]
     write(tmp_path / "responses", "\n".join(lines))
     write(tmp_path / "sup/default/MEMBER_ID", "a1")
     write(tmp_path / "uptime", "0.00 0.00\n")

@@ -17,12 +17,7 @@ UNRESPONSIVE_SECONDS = 10
 """A Supervisor that does not act on a request for this long counts as hung. `hab` has the same limit."""
 
 KEEP_RUNNING = "keep-running:"
-"""A deleted leader waits while its gateway shows this text before its own member id and a number. No package can
-have such a name."""
-
-EXPIRY_SECONDS = 6
-"""It stops waiting if that number stays the same for this long. That is before a successor can replace it. The time
-begins again after a query that has timed out."""
+"""A deleted leader waits while its gateway shows this text before its own member id. No package has such a name."""
 
 REQUEST_SECONDS = 3
 """The limit for one request to that gateway. A hung Supervisor delays the hook by this time."""
@@ -38,9 +33,7 @@ def handover_step(wget: str, seconds: int) -> str:
     if seconds <= REQUEST_SECONDS:
         return ""
     request = f"timeout {REQUEST_SECONDS} {wget}"
-    return _HANDOVER.render(
-        wget=request, request=KEEP_RUNNING, expiry=EXPIRY_SECONDS, seconds=seconds - REQUEST_SECONDS
-    )
+    return _HANDOVER.render(wget=request, request=KEEP_RUNNING, seconds=seconds - REQUEST_SECONDS)
 
 
 def stop_step(service: str, *, ctl_port: int, sleep: int, timeout: int, grace: int, after_handover: bool) -> str:

@@ -12,7 +12,9 @@ from dataclasses import dataclass, field
 
 from webhook.inject.lifecycle import LEADER_SLEEP_SECONDS
 from webhook.rings.core.pods import RingPod, leader_groups
+from webhook.rings.leaders import timings
 from webhook.rings.leaders.effects import keep_running
+from webhook.rings.leaders.evidence import status
 from webhook.rings.observation.registry import SupervisorRegistry
 
 
@@ -25,14 +27,17 @@ class FirstRequests:
     """When the hook of each of those leaders has stopped sleeping, by pod uid, or 0 if it has the request."""
 
     def send(self, pods: Sequence[RingPod], now: float) -> None:
-        leaders = [pod for group in leader_groups(pods).values() for pod in group if _may_hand_over(pod, group)]
+        groups = leader_groups(pods)
+        leaders = [pod for group in groups.values() for pod in group if _may_hand_over(pod, group)]
         self._tries_until = {pod.uid: self._tries_until.get(pod.uid, now + LEADER_SLEEP_SECONDS) for pod in leaders}
         known = {uid: self.registry.last_known(uid) for uid, deadline in self._tries_until.items() if now < deadline}
         due = [pod for pod in leaders if pod.uid in known and known[pod.uid].member_id]
 
         def deliver(pod: RingPod) -> bool:
+            sizes = (sum(map(status.is_running, members)) for members in (groups[pod.service_group], pods))
+            seconds = timings.step_down_seconds(*sizes)
             # The time is above the term of each earlier request, which only a probe would show.
-            rumor = keep_running.request(pod.service_group, known[pod.uid].member_id, int(now))
+            rumor = keep_running.request(pod.service_group, known[pod.uid].member_id, int(now), seconds)
             return self.registry.client.send(pod, rumor) is None
 
         results = self.registry.map_pods(deliver, due)

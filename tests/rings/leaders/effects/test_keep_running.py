@@ -22,12 +22,13 @@ ASKS, WITHDRAWS = [(f"keep-running:id1-{T}", T)], [(NO_CANDIDATE, T + 1)]
 
 
 def deleted(number=1, asked="", term=T - 1, **fields):
-    elections = {NAME: Election(NAME, term, f"keep-running:{asked}-{term}", finished=True)} if asked else {}
+    elections = {NAME: Election(NAME, term, f"keep-running:{asked}-{term}-6", finished=True)} if asked else {}
     return member(number, replace(ALL, elections=ALL.elections | elections), terminating_or_finished=True, **fields)
 
 
 def rumors(messages):
-    return [(message.rumor.candidate, message.rumor.term) for message in messages]
+    """Leave out after how many seconds a request expires."""
+    return [(message.rumor.candidate.rsplit("-", 1)[0], message.rumor.term) for message in messages]
 
 
 CASES = {
@@ -42,7 +43,9 @@ CASES = {
     ),
     "successor appointed": ((deleted(asked="id1"), member(2)), state(leader=2), WITHDRAWS),
     "slow follower": ((deleted(), silent(2, 1)), state(), ASKS),
-    "follower not Ready": ((deleted(), silent(2, 1, ready=False)), state(), []),
+    "follower with the data not Ready": ((deleted(), member(2, ready=False)), state(), ASKS),
+    "follower lost": ((deleted(), silent(2, 100, ready=False)), state(), []),
+    "handover has just failed": ((deleted(), member(2)), replace(state(), handover_failed_at=NOW), ASKS),
     "follower deleted": ((deleted(), silent(2, 1, terminating_or_finished=True)), state(), []),
     "follower without data": ((deleted(), silent(2, 1)), state(1), []),
     "follower answers, but does not take over": ((deleted(), member(2)), state(), []),
@@ -69,6 +72,12 @@ def test_deleted_leader_waits_only_for_a_handover_that_can_happen(members, befor
 )
 def test_standby_only_renews_a_request(members, expected):
     assert rumors(renewals(group(*members))) == expected
+
+
+@pytest.mark.parametrize(("ring_size", "seconds"), [(3, "6"), (10, "34")])
+def test_request_expires_only_when_the_leader_could_be_replaced(ring_size, seconds):
+    observed = replace(group(deleted(), member(2), member(3)), ring_size=ring_size)
+    assert [message.rumor.candidate.split("-")[-1] for message in requests(observed, HANDING_OVER)] == [seconds]
 
 
 def test_request_stays_while_the_controller_confirms_the_pods_for_a_handover():

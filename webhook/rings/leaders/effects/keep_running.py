@@ -11,20 +11,28 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from webhook.inject.shutdown import EXPIRY_SECONDS, KEEP_RUNNING
+from webhook.inject.lifecycle import LEADER_SLEEP_SECONDS
+from webhook.inject.shutdown import KEEP_RUNNING
 from webhook.rings.gossip.rumors import NO_CANDIDATE, ElectionRumor
-from webhook.rings.leaders import rules
+from webhook.rings.leaders.data.in_sync import copy_of
 from webhook.rings.leaders.evidence.group import Group
 from webhook.rings.leaders.evidence.member import Member
 from webhook.rings.leaders.state import GroupState
 from webhook.rings.messages import Message, MessageKind
 
-_RENEWAL_SECONDS = EXPIRY_SECONDS / 3
+_RENEWAL_SECONDS = 2
+_STOP_SECONDS = 3
+"""After a request has expired, a service usually stops within this time."""
 
 
-def request(group_name: str, member_id: str, term: int) -> ElectionRumor:
-    """Return the rumor that makes a member wait."""
-    return ElectionRumor(f"{KEEP_RUNNING}{member_id}-{term}", KEEP_RUNNING + group_name, term)
+def request(group_name: str, member_id: str, term: int, step_down_seconds: float) -> ElectionRumor:
+    """Return the rumor that makes a member wait.
+
+    A leader that is cut off gets no withdrawal, so the request expires before the controller would replace it. It does
+    not expire sooner, because a leader without CPU time gets no renewal either.
+    """
+    seconds = int(step_down_seconds - LEADER_SLEEP_SECONDS - _STOP_SECONDS)
+    return ElectionRumor(f"{KEEP_RUNNING}{member_id}-{term}-{seconds}", KEEP_RUNNING + group_name, term)
 
 
 def requests(group: Group, state: GroupState) -> Iterator[Message]:
@@ -52,7 +60,7 @@ def _update(group: Group, member: Member, *, is_needed: bool) -> Iterator[Messag
     last, is_asked = member.report.elections.get(KEEP_RUNNING + group.name), _is_asked(group, member)
     last_term = last.term if last else 0
     # The term is the time of the request, unless the clocks of the controllers differ.
-    rumor = request(group.name, member.member_id, max(last_term + 1, int(group.now)))
+    rumor = request(group.name, member.member_id, max(last_term + 1, int(group.now)), group.step_down_seconds)
     if is_needed and not (is_asked and abs(group.now - last_term) < _RENEWAL_SECONDS):
         yield Message(MessageKind.KEEP_RUNNING, member.supervisor, rumor)
     elif is_asked and not is_needed:
@@ -63,12 +71,15 @@ def _update(group: Group, member: Member, *, is_needed: bool) -> Iterator[Messag
 
 def _is_asked(group: Group, member: Member) -> bool:
     last = member.report.elections.get(KEEP_RUNNING + group.name) if member.report else None
-    return last is not None and last.candidate == request(group.name, member.member_id, last.term).candidate
+    return last is not None and last.candidate.startswith(f"{KEEP_RUNNING}{member.member_id}-")
 
 
 def _is_needed(group: Group, state: GroupState, member: Member) -> bool:
-    """Return whether a member is handing over, or can do so as soon as a Ready follower answers again."""
+    """Return whether a member is handing over, or can do so as soon as a slow follower answers or is Ready again."""
     if member is not group.running(state.record.leader) or member.has_suitability_hook:
         return False
-    slow = (other for other in group.staying if other.is_ready and other.report is None)
-    return state.handover is not None or any(rules.has_the_data(group, state.record, other) for other in slow)
+    if state.handover or state.handover_failed_at == group.now:  # The next round tries a failed one again.
+        return True
+    running = (other for other in group.staying if other.may_run and not other.is_lost(group.now))
+    slow = (other for other in running if other.report is None or not other.is_ready)
+    return any(copy_of(group, state.record.in_sync, other) for other in slow)
