@@ -6,7 +6,7 @@ import pytest
 
 from testbed.rings.model.client import GROUP
 from testbed.rings.model.pods import NOW
-from tests.rings.leaders.groups import ALL, ended, group, member, sent, silent, state
+from tests.rings.leaders.groups import ALL, ended, group, member, on_claim, sent, silent, state
 from webhook.rings.gossip.reported import Election
 from webhook.rings.gossip.rumors import NO_CANDIDATE
 from webhook.rings.leaders.effects.keep_running import renewals, requests
@@ -49,7 +49,7 @@ CASES = {
     "follower deleted": ((deleted(), silent(2, 1, terminating_or_finished=True)), state(), []),
     "follower without data": ((deleted(), silent(2, 1)), state(1), []),
     "follower answers, but does not take over": ((deleted(), member(2)), state(), []),
-    "follower has ended": ((deleted(), ended(2, ready=True)), state(), []),
+    "follower has ended": ((deleted(), ended(2, **on_claim(2))), state(claims=True), []),
     "suitability hook": ((deleted(hooks=frozenset({"suitability"})), silent(2, 1)), state(), []),
     "switchover beside a deleted follower": ((member(1), deleted(3, asked="id1")), HANDING_OVER, []),
     "leader not probed": ((member(1, None, terminating_or_finished=True), member(2)), HANDING_OVER, []),
