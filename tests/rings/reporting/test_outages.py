@@ -142,11 +142,20 @@ def test_terminating_leader_does_not_date_the_missing_follower_of_its_successor(
     assert symptoms(SYNCHRONOUS, [LEADS | TERMINATING | FAILED, LEADS | {"ready_since": NOW}], 5) == []
 
 
-@pytest.mark.parametrize(("follower", "is_outage"), [(STARTING, True), (READY, False)])
-def test_redis_that_needs_a_follower_does_not_serve_during_the_first_copy_of_its_only_one(follower, is_outage):
+@pytest.mark.parametrize(
+    ("record", "follower", "is_outage"),
+    [
+        (REPLICAS, STARTING, True),
+        (REPLICAS, READY, False),
+        (replace(LAGGING, synchronous=False), FAILED, False),
+        (replace(LAGGING, synchronous=False, leader=replace(COPY, since=NOW + 30)), FAILED, True),
+    ],
+    ids=["first copy", "Ready", "lagging", "copy of a new leader"],
+)
+def test_redis_that_needs_a_follower_does_not_serve_while_its_only_one_copies(record, follower, is_outage):
     pods = [numbered_pod(n, has_leader_topology=True, **fields) for n, fields in enumerate((LEADS, follower))]
     summary = {"web.default": GroupSummary(needs_follower=True)}
-    assert bool(list(find_outages(pods, lambda _: {"web.default": REPLICAS}, lambda _: summary, NOW + 60))) == is_outage
+    assert bool(list(find_outages(pods, lambda _: {"web.default": record}, lambda _: summary, NOW + 60))) == is_outage
 
 
 @pytest.mark.parametrize(

@@ -169,8 +169,14 @@ def _may_confirm(followers: Sequence[RingPod], record: Record) -> bool:
     if record.fencing and len(record.in_sync) == 1 and record.followers is not Followers.PASSIVE:
         return any(pod.ready for pod in followers)
     if len(record.in_sync) == 1 and record.followers is Followers.REPLICAS:
-        return any(pod.has_been_ready if record.behind else pod.ready for pod in followers)
+        return any(_may_lag(pod, record) if record.behind else pod.ready for pod in followers)
     return any(pod.running_since for pod in followers)
+
+
+def _may_lag(follower: RingPod, record: Record) -> bool:
+    """Return whether a follower may only lag. An asynchronous one must first copy each new leader."""
+    has_copied = record.synchronous or follower.ready or (follower.unready_since or math.inf) > record.led_since
+    return follower.has_been_ready and has_copied
 
 
 def _deadline(symptom: Symptom, awaited: Sequence[RingPod], active: Sequence[RingPod], record: Record) -> float:
