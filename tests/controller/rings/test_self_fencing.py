@@ -45,7 +45,7 @@ def test_cut_off_leader_is_replaced_as_fast_in_a_large_ring_and_never_writes_bes
 
 @pytest.mark.parametrize("seed", SEEDS)
 def test_leader_that_only_the_controller_has_lost_stays_although_a_pod_beside_it_dies(seed):
-    """The followers are told to suspect the leader, which refutes that."""
+    """The followers get a suspicion about the leader, which refutes it."""
     run = Run(History(seed, REDIS, ()))
     with closing(run.cluster) as cluster:
         shop = cluster.add_workload("shop", Setup(WORKERS * 5, elects_leader=False, stateless=True), group="shop")

@@ -94,7 +94,7 @@ HELD = 10.0
 """A group that no member may lead for this long is reported as waiting."""
 
 PLANNED_CHANGE = 300.0
-"""After a leader was deleted, the pods get this long to start before a person is told how to give up data."""
+"""After a leader was deleted, the pods get this long to start before any advice to give up data."""
 
 RETRY = 30.0
 """A handover or the repair of a role that has failed is tried again after this time."""

@@ -1,4 +1,4 @@
-"""Test when followers are told to suspect a leader that the controller has lost."""
+"""Test when followers get a suspicion about a leader that the controller has lost."""
 
 from dataclasses import replace
 
@@ -14,7 +14,7 @@ SUSPECTS_4 = view(1, 2, 3, suspect=[4])
 
 
 @pytest.mark.parametrize(
-    ("leader", "report", "neighbor", "is_told"),
+    ("leader", "report", "neighbor", "is_sent"),
     [
         (LOST, SUSPECTS_4, pod(4, node="far"), True),
         (LOST, SUSPECTS_4, pod(4, node="other"), False),
@@ -40,8 +40,10 @@ SUSPECTS_4 = view(1, 2, 3, suspect=[4])
         "leader gone",
     ],
 )
-def test_follower_is_told_only_if_it_suspects_a_healthy_pod_beside_the_leader(leader, report, neighbor, is_told):
+def test_suspicion_is_sent_only_if_the_follower_suspects_a_healthy_pod_beside_the_leader(
+    leader, report, neighbor, is_sent
+):
     messages = about_lost_leader(group(leader, member(2, report), ring_pods=[neighbor]), state().record)
     assert [(m.recipient.member_id, m.rumor.member, m.rumor.health) for m in messages] == (
-        [("id2", "id1", Health.SUSPECT)] * is_told
+        [("id2", "id1", Health.SUSPECT)] * is_sent
     )
