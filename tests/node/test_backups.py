@@ -19,13 +19,16 @@ def reader(nodes, tmp_path):
 
 def start(nodes, reader, name, command, probe):
     [pod] = parse(files(backups.PAGE)["volume-pod.yaml"])
-    del pod["spec"]["volumes"]
+    pod["spec"]["volumes"] = [{"name": "config", "emptyDir": {}}]
     folder, labels = f"/hab/svc/{name}/data", {"app": name, "habitat.sh/leader": "true"}
     pod["spec"]["containers"][0] |= {
         "image": redis_image.NAME,
-        "command": command.split(),
+        "command": ["sh", "-ec", command],
         "workingDir": folder,
-        "volumeMounts": [{"name": "data", "mountPath": folder}],
+        "volumeMounts": [
+            {"name": "data", "mountPath": folder},
+            {"name": "config", "mountPath": f"/hab/svc/{name}/config"},
+        ],
         "startupProbe": {"exec": {"command": probe.split()}, "periodSeconds": 1, "failureThreshold": 300},
     }
     claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
@@ -40,11 +43,13 @@ def start(nodes, reader, name, command, probe):
 
 
 def test_redis_with_appendonly_is_restored_from_a_nightly_backup(nodes, reader):
-    start(nodes, reader, "redis", "redis-server --appendonly yes --protected-mode no", "redis-cli -e ping")
+    config = "dir /hab/svc/redis/data\nappendonly yes\nappendfilename writes.aof\nappenddirname log\nprotected-mode no"
+    command = f"echo '{config}' > ../config/redis.config; exec redis-server ../config/redis.config"
+    start(nodes, reader, "redis", command, "redis-cli -e ping")
     reader.run("kubectl -n shop expose pod redis-0 --name=redis-leader --port=6379")
     backups.restore_redis(reader, 1000, nightly=True)
 
 
 def test_volume_is_restored_and_the_restore_is_undone(nodes, reader):
-    start(nodes, reader, "db", "sleep 3600", "true")
+    start(nodes, reader, "db", "exec sleep 3600", "true")
     backups.restore_volume(reader)

@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
+import signal
+
 from testbed.manual import backups
 from testbed.manual.reader import Reader
+from testbed.services import containers
 from testbed.services.packages import WEB
 from testbed.services.procedures.setting import procedure, restrict, start_redis
 from testbed.services.scenario import Run
+from testbed.services.workload import REPLICAS, Workload, until
 
 _LARGE_KEYS = 100_000
 _SNAPSHOTS_ONLY = '--config=appendonly = "no"'
+_DATABASE, _SNAPSHOT = 20, "cache.rdb"
 
 
 def _restore_with_appendonly(run: Run, reader: Reader) -> None:
@@ -21,6 +26,37 @@ def _restore_with_appendonly(run: Run, reader: Reader) -> None:
 def _restore_without_appendonly(run: Run, reader: Reader) -> None:
     start_redis(run, _SNAPSHOTS_ONLY)
     backups.restore_redis(reader, 1000, nightly=True)
+
+
+def _damage_snapshots(workload: Workload) -> None:
+    """Keep Redis from starting in every pod. Then replace the pods, so that none of them has ever run it."""
+    old = workload.pods()
+    for pod in old:
+        containers.kill(pod, "redis-server", signal.SIGSTOP)
+    for pod in old:
+        containers.path(pod, f"/hab/svc/redis/data/{_SNAPSHOT}").write_text("damaged")
+        containers.kill(pod, "redis-server")
+    workload.kubectl("delete", "pods", *(pod.name for pod in old))
+
+    def have_settings() -> bool:
+        pods = [pod for pod in workload.pods() if "running" in pod.container.get("state", {})]
+        return sum(containers.has_file(pod, "/hab/svc/redis/config/redis.config") for pod in pods) == REPLICAS
+
+    until("the next pods to render their configuration", have_settings, poll=1)
+    assert not any(pod.ready for pod in workload.pods()), "Redis has started, so the test proves nothing"
+
+
+def _restore_with_own_settings(run: Run, reader: Reader) -> None:
+    workload = start_redis(run, _SNAPSHOTS_ONLY, "--config=databases = 32", f'--config=dbfilename = "{_SNAPSHOT}"')
+    saved = backups.fill_redis(reader, "saved")
+    assert backups.redis(reader, workload.leader().name, "-n", _DATABASE, "set", "key", "value") == "OK\n"
+    reader.follow(backups.PAGE, "Back up Redis")
+    backups.fill_redis(reader, "later")
+    _damage_snapshots(workload)
+    reader.follow(backups.PAGE, "Restore Redis", 1, 2)
+    reader.follow(backups.PAGE, "Restore a volume", 2, 3, 4, 5, 6)
+    assert reader.follow(backups.PAGE, "Restore Redis", 4).count(f"db{_DATABASE}:keys=1,") == REPLICAS
+    backups.assert_redis_has(reader, saved)
 
 
 def _restore_volume(run: Run, reader: Reader) -> None:
@@ -53,6 +89,7 @@ def _change_redis(run: Run, reader: Reader) -> None:
 SCENARIOS = [
     procedure("redis/appendonly", _restore_with_appendonly),
     procedure("redis/snapshots", _restore_without_appendonly),
+    procedure("redis/settings", _restore_with_own_settings),
     procedure("redis/changes", _change_redis),
     procedure("volume", _restore_volume),
 ]
