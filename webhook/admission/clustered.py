@@ -34,6 +34,9 @@ class Clustering:
     lost_folder: str = ""
     """The folder in which a known plan keeps its data, if that is not its data folder, and ends with the pod."""
 
+    def describe_defect(self, package: str) -> str:
+        return f"{package} does not work in this shape: {self.defect}" if self.defect else ""
+
 
 def read_clustering(
     pod: Mapping[str, Any], container: Mapping[str, Any], injection: InjectionRecord, protection: Protection

@@ -15,11 +15,13 @@ from webhook.common.names.keys import CHECKS_REPLICATION, PREFIX
 from webhook.common.objects.image_reference import ImageReference
 from webhook.common.objects.raw import annotations_of, containers_of, mapping, sequence, string
 from webhook.common.objects.volumes import data_folder, is_persistent, mount_containing
-from webhook.common.plans.catalog import find_plan
+from webhook.common.plans.catalog import PLANS, find_plan
 from webhook.common.plans.model import Plan
+from webhook.inject.mesh import original_probe
 from webhook.inject.record import InjectionRecord
 
 _OWN_HOOKS_FLAG = "--config-from"
+_REPLICATION_FIELDS = [plan.replication_field for plan in PLANS if plan.replication_field]
 
 
 class ReplicationCheck(Enum):
@@ -55,6 +57,8 @@ class Protection:
     readiness: ReadinessSource
     vouched: bool | None
     """The value of habitat.sh/checks-replication, or None if it is not set."""
+    reads_replication_field: bool = False
+    """Whether the readiness command reads the state of a known service's replication, as the one from `new` does."""
 
     data_folder: str
     has_data_volume: bool
@@ -78,6 +82,12 @@ class Protection:
         """Whether there is evidence of data: a volume for it, a check of replication, or a known package."""
         checks_replication = self.elects_leader and self.replication() is ReplicationCheck.CHECKED
         return not self.stateless and (self.has_data_volume or checks_replication or self.plan.is_database)
+
+    @property
+    def is_known_to_replicate(self) -> bool:
+        """Whether its followers copy the leader. Any other readiness command may just keep idle followers unready."""
+        is_database = self.plan.is_database and self.replication() is not ReplicationCheck.BROKEN
+        return self.elects_leader and (bool(self.vouched) or is_database or self.reads_replication_field)
 
     @property
     def needs_volume(self) -> bool:
@@ -109,10 +119,13 @@ def read_protection(pod: Mapping[str, Any], injection: InjectionRecord) -> Prote
     has_data_volume = bool(mount) and not mount.get("readOnly") and not is_scratch
     words = [word for field in ("command", "args") for word in sequence(container, field) if isinstance(word, str)]
     origin, version = _origin_and_version(service, words, string(container, "image"))
+    probe = original_probe(pod, mapping(container, "readinessProbe"))
+    ready_command = " ".join(map(str, sequence(mapping(probe, "exec"), "command")))
     return Protection(
         elects_leader=labels.get(PREFIX + "topology") == "leader",
         stateless=annotations.get(PREFIX + "stateless") == "true",
-        readiness=_readiness(container, injection, service),
+        readiness=_readiness(probe, injection, service),
+        reads_replication_field=any(field in ready_command for field in _REPLICATION_FIELDS),
         vouched={"true": True, "false": False}.get(string(annotations, CHECKS_REPLICATION)),
         data_folder=folder,
         has_data_volume=has_data_volume,
@@ -128,8 +141,7 @@ def asks_supervisor(probe: Mapping[str, Any], service: str) -> bool:
     return string(mapping(probe, "httpGet"), "path").startswith(f"/services/{service}/")
 
 
-def _readiness(container: Mapping[str, Any], injection: InjectionRecord, service: str) -> ReadinessSource:
-    probe = mapping(container, "readinessProbe")
+def _readiness(probe: Mapping[str, Any], injection: InjectionRecord, service: str) -> ReadinessSource:
     if not probe:
         return ReadinessSource.NOTHING
     if injection.has_created("readinessProbe") or asks_supervisor(probe, service):

@@ -25,6 +25,7 @@ MESSAGES: dict[MessageKind, str] = {
 
 PROBE_ERRORS: dict[ProbeError, str] = {
     ProbeError.UNREACHABLE: "The connection timed out, or the network rejected it.",
+    ProbeError.SLOW: "The pod accepted the connection, but the response timed out.",
     ProbeError.CLOSED: "The connection was refused.",
     ProbeError.INVALID_RESPONSE: "The response did not come from a Supervisor.",
     ProbeError.TOO_LARGE: "The response was larger than the controller reads.",

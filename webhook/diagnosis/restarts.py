@@ -27,6 +27,10 @@ _MAY_BYPASS_VOLUME = (
     "its newest data may be in an emptyDir instead of its volume, and a rollout would discard that: "
     f"first follow {DOCS_URL}/upgrade-uninstall.md#save-the-data-behind-a-replaced-link"
 )
+_WOULD_MOVE = (
+    "its new pods would be in another group, without its data: undo the change of the default or the policy, or follow "
+    f"{DOCS_URL}/rings.md#move-a-group-to-another-ring"
+)
 BYPASS_ADVICE = _MAY_BYPASS_VOLUME[0].upper() + _MAY_BYPASS_VOLUME[1:]
 
 
@@ -62,6 +66,9 @@ class RestartTarget:
     may_bypass_volume: bool = False
     """Whether one of its pods may have written past a persistent volume."""
 
+    would_move: bool = False
+    """Whether its pods have data, and their replacements would get another ring, key, group, or topology."""
+
     spec_obstacle: str | None = None
     """The obstacle that was found when the workload's own object was examined, or None if it was not read."""
 
@@ -70,6 +77,8 @@ class RestartTarget:
         """The obstacle to restarting this workload. A workload that could not be read is not restarted."""
         if self.may_bypass_volume:
             return _MAY_BYPASS_VOLUME
+        if self.would_move:
+            return _WOULD_MOVE
         if obstacle := _obstacle_of_kind(self.workload):
             return obstacle
         if self.breaks_on_new_leader:
@@ -82,6 +91,8 @@ class RestartTarget:
         """Return how to replace the pods. `default` is the advice when no obstacle is known."""
         if self.may_bypass_volume:
             return BYPASS_ADVICE
+        if self.would_move:
+            return _WOULD_MOVE[0].upper() + _WOULD_MOVE[1:]
         obstacle = _BREAKS_ON_NEW_LEADER if self.breaks_on_new_leader else self.spec_obstacle
         return replacement_advice(self.workload, _as_sentence(obstacle or "") or default)
 

@@ -37,6 +37,7 @@ SCRIPT_PATH = f"/{SCRIPT_VOLUME}/launch"
 
 _ABSOLUTE_PATH = re.compile(r"/[\w./+-]{1,120}", re.ASCII)
 _BYPASSES_HAB = re.compile(r"(?<![\w.-])hab-(?:launch|sup)(?![\w./-])")
+_OWN_SHARED_MEMORY = "mount an emptyDir with medium: Memory at /dev/shm"
 _SCRIPT = Script("launch.sh")
 
 Fields = Mapping[str, Any]
@@ -94,10 +95,14 @@ def prepare(
     return {LAUNCH_SCRIPT: f"#!{interpreter}\n" + _SCRIPT.render(steps="".join(steps).rstrip())}
 
 
-def obstacle_in(container: Fields) -> str:
-    """Return how to change an injected container so that it can get a script, or "" if it can already."""
+def obstacle_in(container: Fields, pod_spec: Fields, *, has_script: bool) -> str:
+    """Return how to change an injected member of a leader group so that it gets the whole script, or "" if it would."""
     has_stop_script = shutdown.sleep_and_timeout(mapping(mapping(container, "lifecycle"), "preStop")) is not None
-    return _obstacle(container, has_shell=has_stop_script or find_shell(container).is_known)
+    takes_risk = has_stop_script and saved_state.is_on_volume(container, pod_spec)
+    is_known = find_shell(container).confirmed_by_init_containers(container, pod_spec).is_known
+    if obstacle := _obstacle(container, has_shell=has_script or takes_risk or is_known):
+        return obstacle
+    return "" if saved_state.has_own_shared_memory(container, pod_spec) else _OWN_SHARED_MEMORY
 
 
 def can_run(container: Fields) -> bool:

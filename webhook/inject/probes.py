@@ -22,6 +22,7 @@ from webhook.inject import gateway_scripts, startup
 from webhook.inject.annotations.context import POD
 from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.annotations.spec import SupervisorSpec
+from webhook.inject.data_signs import may_have_data
 from webhook.inject.earlier import EarlierChoices
 from webhook.inject.patch import Patch, covers
 from webhook.inject.shell import DEFAULT_PATH, Shell
@@ -55,6 +56,10 @@ _TOKEN_TIMING: Mapping[str, dict[str, Any]] = {
     "liveness": _TIMING["liveness"] | {"periodSeconds": 30, "failureThreshold": 2},
 }
 """The timing of probes that send the token. Starting a command costs far more than an HTTP request."""
+
+DATA_LIVENESS_SECONDS = 300
+"""The liveness probe of a pod with data fails only after this time. A pod without CPU time looks like one that hangs,
+and a restart loses what was only in memory. The controller replaces a leader that hangs much sooner."""
 
 _LOCAL_READINESS = {"periodSeconds": 3, "timeoutSeconds": PROBE_TIMEOUT_SECONDS, "failureThreshold": 3}
 """The timing of the readiness command for an open gateway that the kubelet cannot reach.
@@ -113,6 +118,8 @@ def plan(
                 (action, timing), is_protected = startup.from_liveness_probe(liveness), True
             else:
                 action, timing = _gateway_probe(name, shell, spec, earlier, has_token=has_token)
+            if name == "liveness" and may_have_data(pod, container, spec):
+                timing = _for_data(timing)
             planned[field], shell = Probe(action, timing), shell.confirmed_by(action)
         elif failure := _describe_failure(present, container, spec, has_token=has_token):
             collector.warn(PodWarning.OWN_PROBE_FAILS, probe=field, failure=failure)
@@ -122,6 +129,10 @@ def plan(
     if liveness and not is_protected and "exec" not in liveness:
         collector.advise(PodWarning.EARLY_LIVENESS_PROBE)
     return {field: planned[field] for name in names if (field := f"{name}Probe") in planned}, shell
+
+
+def _for_data(liveness_timing: Fields) -> dict[str, Any]:
+    return {**liveness_timing, "failureThreshold": DATA_LIVENESS_SECONDS // liveness_timing["periodSeconds"]}
 
 
 def _early_liveness_probe(container: Fields, spec: SupervisorSpec, earlier: EarlierChoices) -> Fields:
@@ -138,8 +149,8 @@ def _was_injected(liveness_probe: Fields, earlier: EarlierChoices) -> bool:
 
     The record lists it only until the next injection. After that, its timing and that of the startup probe show it.
     """
-    has_timing = covers(liveness_probe, _TIMING["liveness"]) and covers(earlier.startup_probe, _TIMING["startup"])
-    return has_timing or "livenessProbe" in earlier.probes
+    has_timing = any(covers(liveness_probe, each) for each in (_TIMING["liveness"], _for_data(_TIMING["liveness"])))
+    return (has_timing and covers(earlier.startup_probe, _TIMING["startup"])) or "livenessProbe" in earlier.probes
 
 
 def _may_wait_for_peers(spec: SupervisorSpec) -> bool:

@@ -70,6 +70,11 @@ def is_in(script: str) -> bool:
     return "rm -f MEMBER_ID " in script
 
 
+def rejoins_in(script: str) -> bool:
+    """Return whether a launch script of any release has the form of this step for a leader group with data."""
+    return "starts with its saved rumors" in script
+
+
 def must_discard(options: Options, pod_spec: Mapping[str, Any], storage: Storage) -> bool:
     """Return whether a volume would give the next Supervisor a state that it must not load.
 

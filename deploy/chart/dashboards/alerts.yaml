@@ -354,7 +354,7 @@ groups:
 
       - alert: HabitatWebhookRingsOutOfReach
         expr: |-
-          sum(max by (reason) (habitat_webhook_silent_rings{reason=~"unreachable|closed|hidden"})) > 0
+          sum(max by (reason) (habitat_webhook_silent_rings{reason=~"unreachable|slow|closed|hidden"})) > 0
         for: 15m
         labels: {severity: warning}
         annotations:

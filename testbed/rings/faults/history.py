@@ -7,7 +7,19 @@ from dataclasses import dataclass, replace
 from random import Random
 
 from testbed.rings.faults.situations import SITUATIONS
-from testbed.rings.faults.steps import EDITS, FAILURES, GLITCHES, OPERATIONS, REJECTIONS, WAYS_OUT, Kind, Moment, Step
+from testbed.rings.faults.steps import (
+    EDITS,
+    FAILURES,
+    GLITCHES,
+    KINDS,
+    LEADER,
+    OPERATIONS,
+    REJECTIONS,
+    WAYS_OUT,
+    Kind,
+    Moment,
+    Step,
+)
 from testbed.rings.model.apiserver import Volume
 from testbed.rings.model.cluster import WORKERS, Setup
 from testbed.rings.model.kubelet import OwnState
@@ -38,6 +50,11 @@ _FENCED_AFTER_SECONDS = 12
 _REJECTED_SHARE = 0.25
 """In this share of the histories with failures, a firewall also rejects the controllers."""
 
+_FIRST_START_SEEDS = 12
+"""One in this many histories begins during the group's first start."""
+_FIRST_COPY_SECONDS = (30.0, 90.0)
+_LEADER_ENDS = ("delete_pod", "delete_pod", "kill_container", "kill_container", "kill_process", "reboot", "shut_down")
+
 _NEED_READY_FOLLOWERS = ("roll_out", "drain")
 """Kubernetes never completes these in a group whose standbys are not Ready."""
 
@@ -53,11 +70,15 @@ class History:
     steps: tuple[Step, ...]
     serves: bool | None = None
     """Whether the group must serve, or must wait, just before the last fault ends."""
+    is_first_start: bool = False
+    """Whether the steps begin as soon as the group has a leader, while the followers take their first copy."""
 
 
 def generate(seed: int) -> History:
     """Return an operation, an edit, a failure, or a situation, with faults that are aimed at its transitions."""
     random = Random(f"history {seed}")
+    if seed % _FIRST_START_SEEDS == _FIRST_START_SEEDS - 1:
+        return _first_start(seed, random)
     situation = None if seed % 3 else SITUATIONS[seed // 3 % len(SITUATIONS)]
     setup = _draw_setup(random, random.choice(situation.packages) if situation else "")
     setup = _with_past(Random(f"past {seed}"), setup)
@@ -100,6 +121,21 @@ def generate(seed: int) -> History:
         if step.action == "scale" and step.amount == 0 and not situation:
             steps.insert(index + 1, Step(random.choice((2, 10, 10)), "scale", "", random.randint(2, 5)))
     return History(seed, _with_self_fencing(Random(f"fencing {seed}"), setup, steps), tuple(steps))
+
+
+def _first_start(seed: int, random: Random) -> History:
+    """Return a group that is known to replicate, and whose leader ends while the followers take a slow first copy."""
+    setup = _with_past(random, _draw_setup(random, random.choice(("persistent", "suitability", "position"))))
+    package = replace(setup.package, first_copy_seconds=random.choice(_FIRST_COPY_SECONDS))
+    setup = replace(setup, package=package, declares_replication=not package.prints_position)
+    action = random.choice(_LEADER_ENDS)
+    steps = [Step(round(random.uniform(0, 60), 1), action, LEADER, random.choice(KINDS[action].amounts))]
+    if random.random() < 0.6:
+        [action] = random.choices(list(FAILURES), [kind.weight for kind in FAILURES.values()])
+        target, amount = random.choice(FAILURES[action].targets), random.choice(FAILURES[action].amounts)
+        if _is_possible(setup, action):
+            steps.insert(random.randint(0, 1), Step(round(random.uniform(0, 8), 1), action, target, amount))
+    return History(seed, setup, tuple(steps), is_first_start=True)
 
 
 def _with_self_fencing(random: Random, setup: Setup, steps: Sequence[Step]) -> Setup:

@@ -65,7 +65,7 @@ class Run:
 
     def play(self) -> Outcome:
         try:
-            if self._comes_to_rest("after its start"):
+            if self._has_first_leader() if self.history.is_first_start else self._comes_to_rest("after its start"):
                 self._play_steps()
         except Exception:  # noqa: BLE001 -- the history is shrunk and told as any other failure
             self.outcome.fail(Rule.EXCEPTION, self.cluster.clock.now, traceback.format_exc())
@@ -141,6 +141,13 @@ class Run:
             self._take(Step(0, "delete_pod", LEADER) if is_alone else Step(0, "switch_over", FOLLOWER))
         if cluster.wait(has_come, AIM_SECONDS, 0.1):
             self.outcome.reached |= {f"a step {moment}", "a step at any of these moments"}
+
+    def _has_first_leader(self) -> bool:
+        """Run until the group serves, and return whether it does."""
+        self.outcome.reached.add("a first start")
+        if not (serves := self.cluster.wait(self.clients.is_served_steadily, HELP_SECONDS, 1)):
+            self.outcome.fail(Rule.RECOVERY, self.cluster.clock.now, "The group does not serve after its start.")
+        return serves
 
     def _comes_to_rest(self, when: str) -> bool:
         """Run until the group is at rest, and return whether it is. A person helps where the manual says."""
@@ -222,7 +229,7 @@ def _simplifications(history: History) -> Iterator[History]:
         replace(setup, keeps_connection=False),
         replace(setup, own_state=plain.own_state),
         replace(setup, former_members=0),
-        replace(setup, package=plain.package),
+        setup if history.is_first_start else replace(setup, package=plain.package),
         replace(setup, stateful_set=False, volume=plain.volume) if setup.elects_leader else setup,
         replace(setup, placement=setup.placement[: len(plain.placement)]),
     ]

@@ -88,6 +88,7 @@ def describe(history: History) -> str:
     traits = {
         "runs on Kubernetes 1.37": setup.deletes_unavailable,
         "is stateless": setup.stateless,
+        "declares a check of replication": setup.declares_replication,
         f"has a Supervisor whose saved state is {setup.own_state}": setup.own_state is not OwnState.NONE,
         f"has had {setup.former_members} former members": setup.former_members,
         "has standbys that are never Ready": not package.replicates,
@@ -102,6 +103,7 @@ def describe(history: History) -> str:
         f"refuses writes {package.fenced_after} s after its last follower": package.fenced_after,
         f"restarts {package.restart_delay:g} s after a crash": package.restart_delay,
         f"copies in {package.copy_seconds:g} s": True,
+        f"needs {package.first_copy_seconds:g} s for a first copy": bool(package.first_copy_seconds),
     }
     lines = [
         f"A {'StatefulSet' if setup.stateful_set else 'Deployment'} has pods on {', '.join(setup.placement)}.",

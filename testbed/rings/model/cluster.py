@@ -55,6 +55,8 @@ class Setup:
     """Whether the client stays with a pod until a write fails, even if the pod has left the leader's Service."""
     elects_leader: bool = True
     probes_replication: bool = True
+    declares_replication: bool = False
+    """Whether the pods have habitat.sh/checks-replication."""
     min_ready_seconds: float = MIN_READY_SECONDS
 
     @property
@@ -106,6 +108,7 @@ class Cluster:
             package=setup.package,
             elects_leader=setup.elects_leader,
             probes_replication=setup.probes_replication and not setup.stateless,
+            declares_replication=setup.declares_replication,
             volume=setup.volume,
             stateless=setup.stateless,
             own_state=setup.own_state,

@@ -19,6 +19,7 @@ from testbed.supervisor.running.network import Network
 from testbed.supervisor.running.saved import SavedState
 from testbed.supervisor.running.service import HEALTHY, Package, Storage
 from testbed.supervisor.running.supervisor import PERSIST_SECONDS, Supervisor
+from webhook.common.names.keys import CHECKS_REPLICATION, PREFIX
 from webhook.common.names.rings import Ring
 from webhook.inject import saved_state
 from webhook.inject.lifecycle import sleep_seconds
@@ -50,6 +51,7 @@ class Template:
     package: Package = HEALTHY
     probes_replication: bool = False
     """Whether the container has its own readiness probe, which passes once the service has caught up."""
+    declares_replication: bool = False
     volume: Volume = Volume.NONE
     stateless: bool = False
     own_state: OwnState = OwnState.NONE
@@ -57,6 +59,11 @@ class Template:
     """The extra seconds between the assignment of a pod's address and the start of its container."""
     max_file_delay: float = 0.0
     """The maximum seconds that an annotation takes to reach its file, or 0 for the usual delay."""
+
+    @property
+    def annotations(self) -> dict[str, str]:
+        declared = {PREFIX + "stateless": self.stateless, CHECKS_REPLICATION: self.declares_replication}
+        return {name: "true" for name, is_set in declared.items() if is_set}
 
     @property
     def container(self) -> Mapping[str, Any]:

@@ -9,7 +9,6 @@ from typing import Any
 
 from testbed.rings.model.apiserver import StoredPod
 from testbed.rings.model.kubelet import Nodes, Pod, Template
-from webhook.common.names.keys import PREFIX
 from webhook.common.names.rings import Ring
 from webhook.rings.core.pods import DELETION_COST
 
@@ -181,7 +180,7 @@ class Workload:
             elects_leader=template.elects_leader,
             fenced_after=template.package.fenced_after,
             probes={name: template.container[name] for name in ("startupProbe", "readinessProbe")},
-            annotations={PREFIX + "stateless": "true"} if template.stateless else {},
+            annotations=template.annotations,
         )
         self.nodes.create(Pod(stored, template))
 

@@ -37,6 +37,8 @@ class Package:
     """The time from the start of the process until it crashes, or None if it never does."""
     copy_seconds: float = 0.0
     """The time that a follower needs to copy the data of its leader."""
+    first_copy_seconds: float = 0.0
+    """The minimum of that time for a follower without any data."""
     lag_seconds: float = 0.05
     """The time from a write on the leader until a follower that has caught up has it, too."""
     hooks: frozenset[str] = frozenset({"reconfigure"})
@@ -356,7 +358,8 @@ class Service:
         elif upstream is not self._source:
             self._source = None
             self._copying_since = self.clock.now if self._copying_since is None else self._copying_since
-            if self.clock.now - self._copying_since >= self.copy_seconds:
+            seconds = self.copy_seconds if self.entries else max(self.copy_seconds, self.package.first_copy_seconds)
+            if self.clock.now - self._copying_since >= seconds:
                 upstream.on_copied()
                 self._source, self._copying_since, self.entries = upstream, None, set(upstream.entries)
                 self._receives_until = 0.0

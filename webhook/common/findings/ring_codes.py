@@ -12,6 +12,10 @@ WITHOUT_KEY = (
     "Without the key, there is no healing, and a leader group has no held elections, failover by data, or switchover."
 )
 _NETWORK_POLICY = f"{DOCS_URL}/rings.md#let-the-controller-reach-the-supervisors"
+SLOW_START_ADVICE = (
+    "The Supervisor may still be starting, which takes minutes without enough CPU time. Read its log: kubectl logs "
+    f"POD. If it has started, allow the controller's connections: {_NETWORK_POLICY}"
+)
 _CLOSE_GATEWAY = f"{DOCS_URL}/security.md#close-the-gateway"
 _SUPPLY_EXPORTS = f"{DOCS_URL}/binds.md#supply-exports"
 _OLD_RINGS = f"{DOCS_URL}/rings.md#old-rings"
@@ -79,6 +83,15 @@ class RingCode(FindingKind, Enum):
         (
             "Check their nodes (kubectl get pods -o wide), and any new NetworkPolicy. Within about a minute, another "
             "finding names the cause."
+        ),
+    )
+    SLOW_RESPONSE = (
+        "SlowResponse",
+        Severity.ERROR,
+        "A pod accepts connections, so its node and the network work, but its Supervisor does not respond in time.",
+        (
+            "The pod may lack CPU time, or wait for its disk. Check its usage and its limits (kubectl top pod), and "
+            "give it a CPU request. If the Supervisor hangs, the injected liveness probe restarts its container."
         ),
     )
     NO_PEER = (
@@ -197,8 +210,8 @@ class RingCode(FindingKind, Enum):
         "DataNotVerified",
         Severity.NOTE,
         (
-            "The leader has changed after the controller could not observe some members, as when it was down or a "
-            "firewall blocked it. The controller cannot tell whether data was lost."
+            "The controller cannot tell whether data was lost. Either the leader has changed while the controller was "
+            "down or blocked, or the leader reports an older position, as after a rollback of its volume."
         ),
         "Check that the service has its recent writes. If it does, no action is needed.",
         Trait.WARNING_EVENT,
@@ -368,6 +381,59 @@ class RingCode(FindingKind, Enum):
         ),
         "Replace the pods with a rollout. The finding has the command, and names a change if they need one first.",
     )
+    NO_RESTART_SCRIPT = (
+        "NoRestartScript",
+        Severity.NOTE,
+        (
+            "The pods of a leader group lack the restart script, or a part of it. While the controller is down, a "
+            "restarted container can elect itself without its data, and the others then copy it."
+        ),
+        "Replace the pods with a rollout. The finding has the command, and names a change if they need one first.",
+        Trait.STATUS_ONLY,
+    )
+    SHORT_LIVENESS_PROBE = (
+        "ShortLivenessProbe",
+        Severity.NOTE,
+        (
+            "A pod with data has the liveness probe of version 0.8.0 or earlier. It restarts a container that is only "
+            "slow, which loses the data in memory."
+        ),
+        "Replace the pods with a rollout. The finding has the command.",
+        Trait.STATUS_ONLY,
+    )
+    REPLICATION_NOT_DECLARED = (
+        "ReplicationNotDeclared",
+        Severity.NOTE,
+        (
+            "Nothing says whether the followers of a leader group replicate. Its readiness command may not check that, "
+            "and followers that are slow at their first start count as passive, so one without the data can lead."
+        ),
+        (
+            'If a follower is Ready only when it has the data, set habitat.sh/checks-replication: "true". '
+            f"{_IF_STATELESS} See {_REPLICATION}"
+        ),
+        Trait.STATUS_ONLY,
+    )
+    UNSAFE_FAILOVER = (
+        "UnsafeFailover",
+        Severity.NOTE,
+        (
+            "A setting lets a leader group lose writes that it could keep: its Supervisors elect, its leader needs no "
+            "follower, its package has a suitability hook, or a crashed leader restarts at once."
+        ),
+        "The finding names the setting to change.",
+        Trait.STATUS_ONLY,
+    )
+    NO_DATA_VOLUME = (
+        "NoDataVolume",
+        Severity.NOTE,
+        "A database or a leader group has no persistent volume, so its data is lost when all of its pods stop.",
+        (
+            "Back up the data, and restore it into a workload from `habitat-webhook new --storage`. If the data may be "
+            'lost, as that of a cache with one pod, set habitat.sh/stateless: "true".'
+        ),
+        Trait.STATUS_ONLY,
+    )
     PLAN_FAILS = (
         "LeaderPlanFails",
         Severity.NOTE,
@@ -391,6 +457,7 @@ class RingCode(FindingKind, Enum):
         Severity.NOTE,
         "Several pods run a public plan that clusters itself, but not in the shape that it needs.",
         "Back up the data. Create a cluster with `habitat-webhook new --clustered --name NAME`, and restore it there.",
+        Trait.WARNING_EVENT,
     )
     MEMBER_COUNT_DIFFERS = (
         "MemberCountDiffers",

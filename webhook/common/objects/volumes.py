@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import posixpath
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from webhook.common.objects.raw import mapping, sequence, string
@@ -27,6 +27,12 @@ def outlives_pod(pod: Mapping[str, Any], container: Mapping[str, Any], folder: s
     return bool(mount) and is_persistent(pod, mount)
 
 
+def has_persistent_mount(pod: Mapping[str, Any], container: Mapping[str, Any]) -> bool:
+    """Return whether a container can write to any volume that outlives its pod."""
+    writable = {mount.get("name") for mount in sequence(container, "volumeMounts") if not mount.get("readOnly")}
+    return bool(writable) and not writable <= {v.get("name") for v in _volumes(pod) if _is_ephemeral(v)}
+
+
 def mount_containing(container: Mapping[str, Any], folder: str) -> Mapping[str, Any]:
     """Return the innermost mount at or above a folder, or {} if the folder is on the container's own file system."""
     mounts = {
@@ -42,8 +48,12 @@ def is_persistent(pod: Mapping[str, Any], mount: Mapping[str, Any]) -> bool:
 
     A name that the pod does not declare is a StatefulSet's claim template. A volume without a source is an emptyDir.
     """
-    return not any(
-        volume.get("name") == mount.get("name")
-        and (len(volume) == 1 or any(volume.get(source) is not None for source in _EPHEMERAL))
-        for volume in sequence(mapping(pod, "spec"), "volumes")
-    )
+    return not any(volume.get("name") == mount.get("name") and _is_ephemeral(volume) for volume in _volumes(pod))
+
+
+def _volumes(pod: Mapping[str, Any]) -> Sequence[Any]:
+    return sequence(mapping(pod, "spec"), "volumes")
+
+
+def _is_ephemeral(volume: Mapping[str, Any]) -> bool:
+    return len(volume) == 1 or any(volume.get(source) is not None for source in _EPHEMERAL)

@@ -213,6 +213,8 @@ class Plan(_Table, frozen=True, kw_only=True):
     """What goes wrong in a leader group that runs the plan's own hooks, as a clause. It turns on LeaderPlanFails."""
     remedy: str = ""
     """How to get a working service despite the defect, as sentences."""
+    replication_field: str = ""
+    """A word of `leader.ready_command` in every release. It identifies a group whose image does not name its origin."""
     needs_empty_volume: bool = False
     """Whether the service refuses to initialize a data folder that has the lost+found of a new file system."""
     password_settings: Sequence[str] = ()

@@ -40,7 +40,7 @@ from webhook.rings.leaders.effects.leader_label import (
     waits_for_older_pods,
 )
 from webhook.rings.leaders.record import NO_RECORD
-from webhook.rings.leaders.state import ChangeReason, Leadership
+from webhook.rings.leaders.state import Leadership
 from webhook.rings.reporting.outages import needs_leader
 
 MAX_REPORT_AGE_SECONDS = 3.0
@@ -49,7 +49,6 @@ MAX_REPORT_AGE_SECONDS = 3.0
 _CONFLICT_RETRY_SECONDS = 0.2
 _NO_SERVICE_SECONDS = 10.0
 _UNKNOWN = Leadership()
-_FAILURES = (ChangeReason.CONTAINER_ENDED, ChangeReason.SERVICE_CRASHED, ChangeReason.UNREACHABLE)
 
 
 @dataclass(frozen=True, slots=True)
@@ -202,7 +201,7 @@ class LabelReconciler:
         self.services.event(
             ring,
             [leader],
-            EventReason.LEADER_ELECTED if change.reason in _FAILURES else EventReason.LEADER_HANDED_OVER,
+            EventReason.LEADER_HANDED_OVER if change.is_handover else EventReason.LEADER_ELECTED,
             note,
         )
 

@@ -181,7 +181,11 @@ class HttpGossipClient:
     def _query_with(self, token: str, pod: RingPod, query: _Query[T]) -> T | ProbeError:
         try:
             with contextlib.ExitStack() as held:
-                received = self._get(pod, query.path, token, query.max_bytes, held)
+                connection = open_connection(pod.address.partition(":")[0], pod.gateway.port, CONNECT_SECONDS)
+                try:
+                    received = self._get(connection, pod, query, token, held)
+                except TimeoutError:
+                    return ProbeError.SLOW
                 head, separator, _ = bytes(received[:_MAX_HEAD_BYTES]).partition(b"\r\n\r\n")
                 status = head.split(b" ", 2)[1:2]
                 if status and status[0] in query.statuses:
@@ -200,8 +204,10 @@ class HttpGossipClient:
             return ProbeError.UNREACHABLE
         return ProbeError.TOKEN if status == [b"401"] else ProbeError.INVALID_RESPONSE
 
-    def _get(self, pod: RingPod, path: str, token: str, limit: int, held: contextlib.ExitStack) -> bytearray:
-        """Return the head and the body of a response. Raise OSError, or TooLargeError if it exceeds the limit.
+    def _get(
+        self, connection: socket.socket, pod: RingPod, query: _Query[T], token: str, held: contextlib.ExitStack
+    ) -> bytearray:
+        """Return the head and the body of a response, and close the connection. Raise OSError or TooLargeError.
 
         A large response adds its semaphores to `held`, so that they are held until it is decoded. The request uses
         HTTP/1.0, so the response ends with the connection.
@@ -209,17 +215,17 @@ class HttpGossipClient:
         address = pod.address.partition(":")[0]
         received = bytearray()
         with contextlib.ExitStack() as stack:
-            connection = stack.enter_context(open_connection(address, pod.gateway.port, CONNECT_SECONDS))
+            stack.enter_context(connection)
             deadline = time.monotonic() + RESPONSE_SECONDS
             if pod.gateway.tls:
                 connection = stack.enter_context(self._tls.wrap_socket(connection))
             authorization = f"Authorization: Bearer {token}\r\n" if token else ""
-            connection.sendall(f"GET {path} HTTP/1.0\r\nHost: {address}\r\n{authorization}\r\n".encode())
+            connection.sendall(f"GET {query.path} HTTP/1.0\r\nHost: {address}\r\n{authorization}\r\n".encode())
             slots = list(self._slots)
             while chunk := connection.recv(_CHUNK_BYTES):
                 announced = 0 if received else _content_length(chunk)
                 received += chunk
-                if max(announced, len(received)) > limit:
+                if max(announced, len(received)) > query.max_bytes:
                     raise TooLargeError
                 if slots and len(received) > slots[0][0]:
                     (_, by_namespace, shared), waiting_since = slots.pop(0), time.monotonic()

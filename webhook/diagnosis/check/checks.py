@@ -99,7 +99,7 @@ def replicas(snapshot: ClusterSnapshot) -> CheckResult:
         else _check_readiness("webhook", snapshot.admission),
         note("no Deployment of the controller, so rings do not form", install)
         if snapshot.controller is None
-        else _check_readiness("controller", snapshot.controller),
+        else _check_controller(snapshot.controller),
     ]
     severities = {result.severity for result in results}
     worst = next(severity for severity in (Severity.ERROR, Severity.NOTE, Severity.OK) if severity in severities)
@@ -287,6 +287,15 @@ def _guarded_resources(controller: Mapping[str, Any]) -> Iterator[str]:
         yield "webhooks"
     if "--follow-builder" in flags:  # the chart sets it together with --follow
         yield "workloads"
+
+
+def _check_controller(deployment: Mapping[str, Any]) -> CheckResult:
+    result = _check_readiness("controller", deployment)
+    has_leaders = arguments(deployment).get("--gossip") != "none"
+    if result.severity is Severity.OK and has_leaders and _desired_replicas(deployment) < 2:
+        message = f"{result.message}, so a leader group can lose data if its leader fails together with the controller"
+        return note(message, "Set the Helm value controller.replicas to 2.")
+    return result
 
 
 def _check_readiness(role: str, deployment: Mapping[str, Any]) -> CheckResult:

@@ -22,9 +22,17 @@ from webhook.common.text import closest_match, join_names, quote_value
 from webhook.controller.detection.slipped_through import has_slipped_through, is_live, requests_injection
 from webhook.diagnosis.check.dry_run import DryRunResult
 from webhook.diagnosis.doctor.erased_files import may_bypass_volume, restart_erases_files
+from webhook.diagnosis.doctor.moved_groups import would_move
 from webhook.diagnosis.doctor.policy_preview import PolicyPreview, find_problems, is_unknown_to
 from webhook.diagnosis.explain.entries import WebhookEntry
-from webhook.diagnosis.explain.explanation import Explanation, Result, Subject, compare_with_new_injection, explain
+from webhook.diagnosis.explain.explanation import (
+    Explanation,
+    Result,
+    Subject,
+    compare_with_new_injection,
+    explain,
+    injected_today,
+)
 from webhook.diagnosis.explain.installation_context import InstallationContext
 from webhook.diagnosis.explain.matching import Match
 from webhook.diagnosis.explain.resources import POD, RESOURCES, Resource
@@ -122,6 +130,8 @@ class Examiner:
                 target = self.restart_targets.setdefault((namespace, str(workload)), RestartTarget(workload))
                 target.has_errors |= code.severity is Severity.ERROR
                 target.may_bypass_volume |= may_bypass_volume(pod)
+                if code is DoctorCode.STALE:
+                    target.would_move |= would_move(typed, injected_today(typed, self._context(typed, namespace)))
                 risk = replication_risk(pod)
                 target.breaks_on_new_leader |= risk is not None and risk.kind is RingCode.PLAN_FAILS
 

@@ -225,6 +225,12 @@ def compare_with_new_injection(stored_pod: Pod, context: InjectionContext) -> Po
     return _compare(pod, _run_engine(pod, replace(context, pod_exists=True)))
 
 
+def injected_today(stored_pod: Pod, context: InjectionContext) -> Pod:
+    """Return what the engine would make of a pod from the API server today."""
+    pod = _without_controller_writes(stored_pod)
+    return apply(pod, _run_engine(pod, replace(context, pod_exists=True)).operations)
+
+
 def effective_settings(spec: SupervisorSpec) -> list[Setting]:
     """Return every option that has a value, in the order of the documentation."""
     settings = [Setting("service", spec.service, spec.sources.get("service") or spec.sources.get("package", BUILT_IN))]

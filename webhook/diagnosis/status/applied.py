@@ -32,6 +32,10 @@ def check_applied(facts: RingFacts) -> Iterator[Finding]:
             workloads = join_names(sorted({pod.workload.argument for pod in early}))
             cure = f'set {PREFIX}wait-for-ring: "true" on the pod template'
             advice = f"New pods of {workloads} can start without them, and may never read them: {cure}. {advice}"
+        safeguards = facts.cluster.evidence.safeguards
+        if all(pod.uid in safeguards and safeguards[pod.uid].loses_applied_in_restart for pod in pods):
+            cure = "mount an emptyDir with medium: Memory at /dev/shm"
+            advice = f"A restart of all their containers loses them, too: {cure}. {advice}"
         yield Finding(RingCode.STORED_ONLY_IN_RING, message, tuple(map(full_name, pods)), advice=advice)
 
 

@@ -63,7 +63,7 @@ def _problems(pod: RingPod, safeguards: Safeguards, services: MembersServices, s
         listed = f"{MEMBERS_VARIABLE} lists {pluralize(clustering.size, 'member')}"
         yield RingCode.MEMBER_COUNT_DIFFERS, f"{pod.owner.name} has {pluralize(size, 'pod')}, but {listed}{effect}"
     if clustering.defect and size > 1:
-        yield RingCode.CLUSTER_PLAN_FAILS, f"{protection.package} does not work in this shape: {clustering.defect}"
+        yield RingCode.CLUSTER_PLAN_FAILS, clustering.describe_defect(protection.package)
     if clustering.lost_folder and protection.has_persistent_data:
         message = f"{protection.package} keeps its data in {clustering.lost_folder}, which is lost with the pod"
         yield RingCode.DATA_IN_VAR, message

@@ -16,11 +16,12 @@ from webhook.diagnosis.status.report import PodState, RingStatus
 from webhook.diagnosis.status.reported import read_records
 from webhook.rings.core.pods import full_name
 from webhook.rings.core.service import LEADER_RECORDS_LENGTH
-from webhook.rings.leaders.record import MAX_RECORD_LENGTH, NO_RECORD, Copy, Obstacle, Phase, to_text
+from webhook.rings.leaders.record import MAX_RECORD_LENGTH, NO_RECORD, Copy, Followers, Obstacle, Phase, to_text
 
 DATA_LOST_SECONDS = 24 * 3600.0
 """A loss of data is shown for this long. Its Event expires after an hour."""
 
+_ASYNCHRONOUS = "asynchronous, so a new leader may lack the last writes"
 _COPY_LABELS = {
     ReplicationCheck.CHECKED: "in sync",
     ReplicationCheck.UNKNOWN: "unknown, because no check of replication is declared; presumed to have it",
@@ -89,4 +90,6 @@ def describe_copies(status: RingStatus) -> Iterator[tuple[str, str]]:
         behind = [copy for copy in record.behind if copy.claim or copy.uid in states]
         if group in keeping_data and record.in_sync:
             label = _COPY_LABELS[status.replication[group]]
-            yield group, "; ".join([*describe_all(label, record.in_sync), *describe_all("behind", behind)])
+            parts = [*describe_all(label, record.in_sync), *describe_all("behind", behind)]
+            is_asynchronous = record.followers is Followers.REPLICAS and not record.synchronous
+            yield group, "; ".join([*parts, _ASYNCHRONOUS] if is_asynchronous else parts)

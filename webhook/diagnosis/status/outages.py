@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
+from functools import cache
 
 from webhook.common.findings.model import Finding, LogExcerpt
 from webhook.diagnosis.status.report import Scope
-from webhook.diagnosis.status.reported import RingService, read_records, read_service_state
+from webhook.diagnosis.status.reported import RingService, read_records, read_service_state, read_unready_since
 from webhook.diagnosis.status.service_log import MAX_OUTPUT_LINES, ServiceLog, printable
 from webhook.diagnosis.status.services import Evidence
 from webhook.rings.core import service
 from webhook.rings.core.pods import RingPod, full_name
 from webhook.rings.reporting.outages import Outage, find_outages
+from webhook.rings.reporting.unready import workload_key
 
 _DETECTION_SECONDS = 60.0
 """A pod can stay Ready for this long after its service has failed. Earlier errors did no harm, and would mislead."""
@@ -24,8 +27,13 @@ def visible_outages(
     """Yield the outages, except those of leader groups whose leader may serve in a namespace that was not read."""
     by_ring = {service.ring_of(raw): raw for raw in services}
     members = [replace(pod, ring=None) if scope.names_unshared_ring(pod) else pod for pod in pods]
+    unready_since = cache(lambda ring: read_unready_since(by_ring.get(ring)))
     for outage in find_outages(
-        members, lambda ring: read_records(by_ring.get(ring)), lambda ring: read_service_state(by_ring.get(ring)), now
+        members,
+        lambda ring: read_records(by_ring.get(ring)),
+        lambda ring: read_service_state(by_ring.get(ring)),
+        now,
+        lambda pod: unready_since(pod.ring).get(workload_key(pod), math.inf) if pod.ring else math.inf,
     ):
         pod = outage.pods[0]
         if pod.leader_label or not (pod.has_leader_topology and pod.ring and scope.is_partial(pod.ring)):

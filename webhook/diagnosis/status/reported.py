@@ -9,7 +9,7 @@ from typing import Any
 from webhook.rings.core import service
 from webhook.rings.core.pods import RingPod, short_name
 from webhook.rings.leaders import record
-from webhook.rings.reporting import service_state
+from webhook.rings.reporting import service_state, unready
 from webhook.rings.reporting.health import RingHealth
 from webhook.rings.reporting.health_json import from_text
 
@@ -24,6 +24,11 @@ def read_service_state(ring_service: RingService | None) -> service_state.Servic
 def read_records(ring_service: RingService | None) -> dict[str, record.Record]:
     """Return the controller's records of the leader groups of a ring."""
     return record.from_text(service.annotation(ring_service, service.LEADER_RECORDS)) if ring_service else {}
+
+
+def read_unready_since(ring_service: RingService | None) -> dict[str, float]:
+    """Return since when the controller has seen no Ready pod in some workloads of a ring."""
+    return unready.from_text(service.annotation(ring_service, service.UNREADY_SINCE)) if ring_service else {}
 
 
 def read_health(ring_service: RingService | None) -> RingHealth | None:

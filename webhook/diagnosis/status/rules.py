@@ -161,7 +161,7 @@ def _check_supervised_services(facts: RingFacts) -> Iterator[Finding]:
     yield from _finding_about(facts, stranded, RingCode.NOTHING_TO_JOIN, message)
     working = (pod for pod in facts.active_pods if pod.node not in facts.failed_nodes)
     others = [pod for pod in working if pod not in stranded and not facts.waits_for_key(pod)]
-    examiner = ServiceExaminer(others, facts.service_state, facts.cluster.evidence, facts.name)
+    examiner = ServiceExaminer(others, facts.service_state, facts.records, facts.cluster.evidence, facts.name)
     held = pods_held_by_controller(facts)  # The finding about their group has the cause, and the right advice.
     explained = {pod for finding in check_binds(facts) for pod in finding.pods}
     for finding in examiner.findings():
@@ -337,7 +337,7 @@ def findings_outside_rings(pods: Sequence[RingPod], cluster: ClusterFacts) -> It
         message = f"{names}: injected as a member of a ring, but the label habitat.sh/ring is missing"
         yield _finding(RingCode.LABEL_REMOVED, message, unlabeled)
     working = [pod for pod in current if pod.injected and pod.node not in cluster.marked_nodes]
-    yield from ServiceExaminer(working, {}, cluster.evidence, full_name).findings()
+    yield from ServiceExaminer(working, {}, {}, cluster.evidence, full_name).findings()
     yield from drain_findings(working, cluster.evidence, full_name)
     yield from configuration_findings(working, cluster.evidence, {}, full_name)
     yield from exposed_secrets(current, cluster.evidence, None)

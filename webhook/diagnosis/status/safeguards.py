@@ -12,16 +12,21 @@ from webhook.admission.clustered import Clustering, read_clustering
 from webhook.admission.protection import Protection, asks_supervisor, read_protection
 from webhook.common.names.keys import LAUNCH_SCRIPT
 from webhook.common.objects.raw import annotations_of, containers_of, mapping, sequence, string
+from webhook.common.objects.volumes import has_persistent_mount
 from webhook.diagnosis.status.image import ImageAdvice, read_image_advice
 from webhook.diagnosis.variables import ConfigVariables
 from webhook.inject import config_script, eviction, launch_script, record, saved_state, shutdown
 from webhook.inject.annotations.config_from_env import template_variables
 from webhook.inject.annotations.consistency import config_variable
+from webhook.inject.annotations.options import BY_NAME
 from webhook.inject.annotations.variables import referenced_names
 from webhook.inject.mesh import original_probe
+from webhook.inject.probes import DATA_LIVENESS_SECONDS
 from webhook.inject.startup import checked_ports, required_port
+from webhook.inject.uninject import has_edited_timing
 from webhook.rings.core.pods import RingPod
 
+_LEADER_DELAYS = ("restart-delay", "shutdown-timeout")
 _GROUP_BIND = re.compile(r"(?:--bind=)?[\w-]+:([\w-]+\.[\w-]+)(?:@[\w-]+)?")
 _CLOSED_GATEWAY = re.compile(r"--http-disable|--ca-certs|--listen-http[= ](?:127\.|\[::1\]|localhost:)")
 
@@ -69,8 +74,23 @@ class Safeguards:
     keeps_saved_state: bool = False
     """Whether its next container is the same member of the ring, with the same elections."""
 
+    lacks_restart_script: bool = False
+    """Whether it is in a leader group with data, and a restarted container would not know the other members."""
+
     script_obstacle: str = ""
-    """The change without which a new pod would keep that state, too."""
+    """The change without which a new pod would keep that state, or lack that script, too."""
+
+    has_short_liveness_probe: bool = False
+    """Whether its injected liveness probe is not the one for pods with data."""
+
+    missing_delays: tuple[str, ...] = ()
+    """The options that `new` sets for a leader group, and that its Supervisor lacks."""
+
+    has_persistent_volume: bool = False
+    """Whether it can write to any volume that outlives it."""
+
+    loses_applied_in_restart: bool = False
+    """Whether it waits for its ring, and has no place to keep the applied configuration for its next container."""
 
     is_pending: bool = False
     is_exposed_to_karpenter: bool = False
@@ -98,13 +118,16 @@ def read_safeguards(pod: Mapping[str, Any], ring_pod: RingPod) -> Safeguards | N
     config = mapping(env, config_variable(service))
     secrets = {ring_pod.config.secret, _secret_name(config)}
     script = string(annotations, LAUNCH_SCRIPT)
-    keeps_saved_state = saved_state.is_on_volume(container, mapping(pod, "spec")) and not saved_state.is_in(script)
+    spec = mapping(pod, "spec")
+    keeps_saved_state = saved_state.is_on_volume(container, spec) and not saved_state.is_in(script)
     variables = template_variables(string(config, "value")) if config_script.is_in(script) else []
     secrets.update(_secrets_behind((variable.name for variable in variables), container))
     _, stop_seconds = shutdown.sleep_and_timeout(mapping(mapping(container, "lifecycle"), "preStop")) or (0, 0)
     words = [*sequence(container, "command"), *sequence(container, "args")]
     words += ["--listen-http", string(mapping(env, "HAB_LISTEN_HTTP"), "value")]
     protection = read_protection(pod, injection)
+    lacks_script = protection.is_leader_group_with_data and not saved_state.rejoins_in(script)
+    keeps_files = saved_state.is_on_volume(container, spec) or saved_state.has_own_shared_memory(container, spec)
     return Safeguards(
         container=injection.container,
         protection=protection,
@@ -121,10 +144,27 @@ def read_safeguards(pod: Mapping[str, Any], ring_pod: RingPod) -> Safeguards | N
         bound_groups=frozenset(match[1] for word in words if (match := _GROUP_BIND.fullmatch(str(word)))),
         has_open_gateway=not (ring_pod.gateway.has_token or _CLOSED_GATEWAY.search(" ".join(map(str, words)))),
         keeps_saved_state=keeps_saved_state,
-        script_obstacle=launch_script.obstacle_in(container) if keeps_saved_state and not script else "",
+        lacks_restart_script=lacks_script,
+        script_obstacle=launch_script.obstacle_in(container, spec, has_script=bool(script)) if lacks_script else "",
+        has_short_liveness_probe=_has_short_liveness_probe(container, injection),
+        missing_delays=tuple(name for name in _LEADER_DELAYS if not _has_flag(words, name)),
+        has_persistent_volume=has_persistent_mount(pod, container),
+        loses_applied_in_restart=ring_pod.waits_for_ring and not keeps_files,
         is_pending=mapping(pod, "status").get("phase") == "Pending",
         is_exposed_to_karpenter=not protection.elects_leader and eviction.is_exposed_to_karpenter(pod, injection),
     )
+
+
+def _has_short_liveness_probe(container: Mapping[str, Any], injection: record.InjectionRecord) -> bool:
+    if not injection.has_created("livenessProbe") or has_edited_timing(container, "livenessProbe", injection):
+        return False
+    probe = mapping(container, "livenessProbe")
+    return 0 < probe.get("periodSeconds", 0) * probe.get("failureThreshold", 0) < DATA_LIVENESS_SECONDS
+
+
+def _has_flag(words: Iterable[str], option: str) -> bool:
+    flag = BY_NAME[option].flag
+    return flag is not None and any(flag.name in str(word) for word in words)
 
 
 def _required_secrets(container: Mapping[str, Any], pod: RingPod) -> frozenset[str]:

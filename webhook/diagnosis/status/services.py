@@ -10,11 +10,11 @@ from webhook.admission.protection import ReadinessSource
 from webhook.common.findings.model import Finding, FindingKind, LogExcerpt
 from webhook.common.findings.pod_causes import Cause
 from webhook.common.findings.ring_codes import RingCode
-from webhook.common.objects.volumes import data_folder
 from webhook.common.text import join_names
 from webhook.diagnosis.status.budgets import Budget, Budgets
 from webhook.diagnosis.status.causes import UnreadyReason
 from webhook.diagnosis.status.clustered import MembersServices, pods_by_problem
+from webhook.diagnosis.status.data_safety import DataGroup, data_findings
 from webhook.diagnosis.status.nodes import NodeLabels
 from webhook.diagnosis.status.refusals import RefusedWrite
 from webhook.diagnosis.status.replication import describe_risk, has_health_hook
@@ -25,6 +25,7 @@ from webhook.rings.binds.bound_services import BoundService
 from webhook.rings.configuration.sources import Versions
 from webhook.rings.core.pods import RingPod, full_name
 from webhook.rings.gossip.reported import HEALTH_HOOK
+from webhook.rings.leaders.record import NO_RECORD, Record
 from webhook.rings.observation.crash_loops import MIN_CRASHES
 from webhook.rings.reporting.health import NameSample
 from webhook.rings.reporting.health_findings import describe_crash_loop, format_names
@@ -124,14 +125,19 @@ def workload_names(pods: Iterable[RingPod]) -> list[str]:
 class ServiceExaminer:
     """Examines the services of injected pods that are not terminating.
 
-    `state` is what the controller reports about their service groups. `name` returns a pod's name in the form that
-    messages and the controller's report use.
+    `state` and `records` are what the controller reports about their service groups. `name` returns a pod's name in the
+    form that messages and the controller's report use.
     """
 
     def __init__(
-        self, pods: Sequence[RingPod], state: ServiceState, evidence: Evidence, name: Callable[[RingPod], str]
+        self,
+        pods: Sequence[RingPod],
+        state: ServiceState,
+        records: Mapping[str, Record],
+        evidence: Evidence,
+        name: Callable[[RingPod], str],
     ) -> None:
-        self._pods, self._state, self._evidence, self._name = pods, state, evidence, name
+        self._pods, self._state, self._records, self._evidence, self._name = pods, state, records, evidence, name
         self._groups: dict[str, list[RingPod]] = defaultdict(list)
         for pod in pods:
             self._groups[pod.service_group].append(pod)
@@ -168,8 +174,8 @@ class ServiceExaminer:
             yield from self._check_image_files(pods)
             stateful = [pod for pod in pods if self._evidence.may_keep_data(pod)]
             yield from self._check_replication(group, stateful)
-            yield from self._check_saved_state(group, stateful)
-            yield from self._check_claims(group, pods)
+            data_group = DataGroup(group, pods, self._records.get(group, NO_RECORD), self._state.get(group))
+            yield from data_findings(data_group, self._evidence.safeguards, self._name)
             yield from self._check_workloads(group, stateful)
             yield from self._check_owners(group, stateful)
             yield from self._check_budgets(group, [pod for pod in pods if self._evidence.needs_budget(pod)])
@@ -289,31 +295,12 @@ class ServiceExaminer:
         for risk, affected in pods_by_risk.items():
             yield replace(self._finding(risk.kind, affected, risk.message), advice=risk.advice)
 
-    def _check_saved_state(self, group: str, pods: Sequence[RingPod]) -> Iterator[Finding]:
-        """Yield a note for each workload whose pods would resume their role, with the rollout that cures that."""
-        pods_by_advice: dict[str, list[RingPod]] = defaultdict(list)
-        for pod in self._with_safeguards(pods, lambda guards: guards.keeps_saved_state):
-            rollout = pod.workload.restart_advice
-            obstacle = self._evidence.safeguards[pod.uid].script_obstacle
-            advice = f"Edit the container: {obstacle}." if obstacle else f"While all members are Ready, {rollout}"
-            pods_by_advice[advice].append(pod)
-        message = f"if the container of its leader restarts, {group} can lose the data that the leader had not saved"
-        for advice, affected in pods_by_advice.items():
-            yield replace(self._finding(RingCode.LEADER_MAY_RESUME, affected, message), advice=advice)
-
     def _check_image_files(self, pods: Sequence[RingPod]) -> Iterator[Finding]:
         pods_by_message: dict[str, list[RingPod]] = defaultdict(list)
         for pod in self._with_safeguards(pods, lambda guards: bool(guards.image.hidden_files)):
             pods_by_message[self._evidence.safeguards[pod.uid].image.hidden_files].append(pod)
         for message, affected in pods_by_message.items():
             yield self._finding(RingCode.IMAGE_FILES_HIDDEN, affected, message)
-
-    def _check_claims(self, group: str, pods: Sequence[RingPod]) -> Iterator[Finding]:
-        with_claim = [pod for pod in pods if pod.data_volume and pod.data_volume.claim]
-        misplaced = self._with_safeguards(with_claim, lambda guards: guards.protection.needs_volume)
-        folder = data_folder(group.partition(".")[0])
-        message = f"no claim is mounted at {folder}, so the data that {group} keeps there is lost with the pod"
-        yield from self._note(RingCode.DATA_NOT_ON_CLAIM, misplaced, message)
 
     def _check_workloads(self, group: str, pods: Sequence[RingPod]) -> Iterator[Finding]:
         """Yield a note if several workloads elect one leader. Pods without a ring elect none together."""

@@ -144,7 +144,7 @@ class Options:
         kinds.BOOLEAN,
         "true: the package's health-check hook, or your own readiness probe, fails until a follower has caught up with "
         "its leader. Unset: only a readiness probe that runs your own command is taken to do so.",
-        becomes="whether `status` calls Ready followers in sync, and whether you are warned that data can be lost",
+        becomes="whether slow followers can count as passive, and whether you are warned that data can be lost",
         example="true",
         scope=("pod",),
         since="0.2",

@@ -20,7 +20,7 @@ from webhook.rings.binds.views import View, Views
 from webhook.rings.core.pods import RingPod
 from webhook.rings.gossip.reported_age import Age
 from webhook.rings.messages import SETTLE_SECONDS, Message, MessageKind
-from webhook.rings.observation.client import ProbeError, RingKey, ring_key
+from webhook.rings.observation.client import SILENCE, ProbeError, RingKey, ring_key
 from webhook.rings.observation.registry import SupervisorRegistry
 from webhook.rings.observation.supervisors import LiveSupervisor, Observation, members_of
 
@@ -185,7 +185,7 @@ class Deliverer:
     def _silent_pods(self, pods: Iterable[RingPod], now: float) -> set[str]:
         """Return the uids of the pods whose connections have timed out for a while."""
         errors = self._registry.unreachable
-        timing_out = (pod.uid for pod in pods if errors.get(pod.uid) is ProbeError.UNREACHABLE)
+        timing_out = (pod.uid for pod in pods if errors.get(pod.uid) in SILENCE)
         return {
             uid
             for uid in timing_out

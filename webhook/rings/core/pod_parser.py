@@ -12,11 +12,13 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Any, NamedTuple
 
-from webhook.admission.protection import read_protection
+from webhook.admission.clustered import read_clustering
+from webhook.admission.protection import Protection, read_protection
 from webhook.common.names.keys import AWAITED_MEMBERS, CONFIG_GENERATION, PEERS, PREFIX, SWITCHOVER, SWITCHOVER_REFUSED
 from webhook.common.names.rings import Ring
 from webhook.common.objects.owners import template_label
 from webhook.common.objects.raw import containers_of, controller_of, mapping, objects, sequence
+from webhook.common.text import escape_controls, truncate
 from webhook.inject import copy_script, record
 from webhook.inject.annotations.binds import BINDS_VARIABLE, MAX_SERVICE_BINDS, ServiceBind, service_binds
 from webhook.inject.annotations.container import OWN_KEY_FLAGS, OWN_KEY_VARIABLES
@@ -35,7 +37,7 @@ from webhook.inject.membership import (
     RING_LABEL,
     UNHEALTHY_AFTER_LABEL,
 )
-from webhook.inject.probes import GATEWAY_TOKEN_VARIABLE
+from webhook.inject.probes import GATEWAY_TOKEN_VARIABLE, UNPROBED_FLAGS
 from webhook.inject.ring_wait import MEMBERS_FILE
 from webhook.inject.startup import checked_ports
 from webhook.rings.core.data_volume import data_volume
@@ -62,6 +64,7 @@ _MAX_ANNOTATION_LENGTH = 1024
 _MAX_NAME_LENGTH = 253
 """The API server limits the names of objects, but not all references to them."""
 
+_MAX_FAILURE_LENGTH = 250
 _MAX_CHECKED_PORTS = 8
 _MAX_PORT_DIGITS = 5
 _PORT_FALLBACKS = {
@@ -93,6 +96,7 @@ def ring_pod(pod: Mapping[str, Any]) -> RingPod:
     binds = _service_binds(target, namespace)
     owner = pod_owner(metadata)
     hash_label, template_hash = template_label(labels, owner.name)
+    protection = read_protection(pod, injection) if injection else None
     return RingPod(
         namespace=namespace,
         name=_text(metadata, "name"),
@@ -110,6 +114,8 @@ def ring_pod(pod: Mapping[str, Any]) -> RingPod:
         terminating_or_finished=metadata.get("deletionTimestamp") is not None or finished,
         deletion_deadline=_parse_time(metadata.get("deletionTimestamp")),
         finished=finished,
+        finished_at=_finished_at(metadata, status, container_status) if finished else 0.0,
+        failure=_failure(status) if finished else "",
         optional_ports=_ports_to_check(spec, checked_ports(mapping(target, "startupProbe")) or ()),
         service_ports=_ports_to_check(spec, _service_ports(injection, target)) if has_leader_topology else (),
         running_since=running,
@@ -145,7 +151,9 @@ def ring_pod(pod: Mapping[str, Any]) -> RingPod:
         switchover_refused=_bounded_name(annotations.get(SWITCHOVER_REFUSED)),
         controller_picks_leader=labels.get(APPOINTMENT_LABEL) != "none",
         stateless=annotations.get(PREFIX + "stateless") == "true",
-        keeps_data=injection is not None and read_protection(pod, injection).keeps_data,
+        keeps_data=protection is not None and protection.keeps_data,
+        replicates=protection is not None and protection.is_known_to_replicate,
+        cluster_defect=_cluster_defect(pod, target, injection, protection) if injection and protection else "",
         data_volume=data_volume(spec, target, labels.get(SELECTOR, "")),
         unhealthy_after=_parse_int_label(labels.get(UNHEALTHY_AFTER_LABEL)),
         fenced_after=_parse_int_label(labels.get(FENCED_AFTER_LABEL)),
@@ -173,6 +181,27 @@ def _readiness(spec: Mapping[str, Any], status: Mapping[str, Any]) -> _Readiness
     # The node controller changes only Ready (MarkPodsNotReady in Kubernetes' pkg/controller/util/node).
     node_lost = condition.get("status") == "False" and containers_ready == "True" and not spec.get("readinessGates")
     return _Readiness(ready=False, unready_since=since, node_lost=node_lost)
+
+
+def _finished_at(metadata: Mapping[str, Any], status: Mapping[str, Any], container_status: Mapping[str, Any]) -> float:
+    """Return the last time in the status of a finished pod. One that the kubelet has rejected has no conditions."""
+    times = [metadata.get("creationTimestamp"), status.get("startTime")]
+    times.append(mapping(mapping(container_status, "state"), "terminated").get("finishedAt"))
+    times += [condition.get("lastTransitionTime") for condition in objects(status, "conditions")]
+    return max(_parse_time(text) or 0.0 for text in times)
+
+
+def _failure(status: Mapping[str, Any]) -> str:
+    text = ": ".join(filter(None, (_text(status, "reason"), _text(status, "message"))))
+    return truncate(escape_controls(text[: 2 * _MAX_FAILURE_LENGTH]), _MAX_FAILURE_LENGTH).rstrip(". ")
+
+
+def _cluster_defect(
+    pod: Mapping[str, Any], container: Mapping[str, Any], injection: record.InjectionRecord, protection: Protection
+) -> str:
+    if protection.plan.cluster is None:
+        return ""
+    return sys.intern(read_clustering(pod, container, injection, protection).describe_defect(protection.package))
 
 
 def _peers(annotations: Mapping[str, Any]) -> tuple[str, ...] | None:
@@ -213,6 +242,7 @@ def _gateway(
         hostname_override=_bounded_name(spec.get("hostnameOverride")),
         port=_port("http_port", injection, container),
         tls=any(str(word).startswith("--certs") for word in sequence(container, "args")),
+        is_restricted=any(str(word).partition("=")[0] in UNPROBED_FLAGS for word in sequence(container, "args")),
         has_token=bool(token.get("value") or token.get("valueFrom")),
         managed_token=ring is not None and token_secret == ring.token_secret_in(_text(metadata, "namespace")),
     )

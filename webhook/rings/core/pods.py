@@ -99,6 +99,8 @@ class Gateway:
     """The name that it reports instead, if its kubelet has the feature gate HostnameOverride."""
     port: int = HTTP_PORT
     tls: bool = False
+    is_restricted: bool = False
+    """Whether the container's args turn it off, or make it require a client certificate."""
     has_token: bool = False
     """Whether the container's variables give it a token, either the managed one or the user's own."""
     managed_token: bool = False
@@ -148,6 +150,9 @@ class RingPod:
     deletion_deadline: float | None = None
     """When the grace period of a pod that is being deleted ends."""
     finished: bool = False
+    finished_at: float = 0.0
+    failure: str = ""
+    """The kubelet's reason and message, if it has evicted or rejected the pod."""
     optional_ports: tuple[int, ...] = ()
     """The ports for which its startup probe waits only for a while, if the controller may connect to them."""
     service_ports: tuple[int, ...] = ()
@@ -186,6 +191,10 @@ class RingPod:
     stateless: bool = False
     keeps_data: bool = False
     """Whether there is evidence of data (`Protection.keeps_data`). A leader group without it may still have data."""
+    replicates: bool = False
+    """Whether its manifest shows that followers copy the leader (`Protection.is_known_to_replicate`)."""
+    cluster_defect: str = ""
+    """Why its package does not work in several pods like this one, or "" if nothing is known."""
     data_volume: DataVolume | None = None
     unhealthy_after: float | None = None
     """The seconds after which an unhealthy leader is replaced, or None if it never is."""
@@ -208,6 +217,11 @@ class RingPod:
     def live(self) -> bool:
         """Whether it has an address that others can use as a peer."""
         return bool(self.address) and not self.terminating_or_finished
+
+    @property
+    def is_deleted(self) -> bool:
+        """Whether it is terminating. A pod that the kubelet has evicted is finished, and stays listed."""
+        return self.deletion_deadline is not None if self.finished else self.terminating_or_finished
 
     @property
     def lifecycle_state(self) -> tuple[str, float | None, bool]:

@@ -45,6 +45,9 @@ RING_STATE = PREFIX + "ring-state"
 SERVICE_STATE = PREFIX + "service-state"
 """This annotation has the hooks and the crash loops of the ring's services (reporting/service_state.py)."""
 
+UNREADY_SINCE = PREFIX + "unready-since"
+"""This annotation says since when workloads have had no Ready pod (reporting/unready.py)."""
+
 HEADLESS = "None"
 GOSSIP_PORT, HTTP_PORT = 9638, 9631
 
@@ -73,12 +76,14 @@ _MAX_REVISION_LENGTH = 100
 _DERIVED_REVISION = re.compile(r"[a-z0-9-]+\.(?P<namespace>[a-z0-9-]+)-[0-9]{14}")
 STATE_LENGTH = 1000
 SERVICE_STATE_LENGTH = 4000
+UNREADY_SINCE_LENGTH = 4000
 LEADER_RECORDS_LENGTH = 128_000
 """This is half of what Kubernetes allows for all annotations, and enough for 100 groups of three in one ring."""
 _MAX_ANNOTATION_LENGTHS = {
     KEY_REVISION: _MAX_REVISION_LENGTH,
     RING_STATE: STATE_LENGTH,
     SERVICE_STATE: SERVICE_STATE_LENGTH,
+    UNREADY_SINCE: UNREADY_SINCE_LENGTH,
     LEADER_RECORDS: LEADER_RECORDS_LENGTH,
 }
 

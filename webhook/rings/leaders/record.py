@@ -170,6 +170,8 @@ class Record:
     epoch: int = 0
     """This counts the changes of the leader, as Kafka's leader epoch does."""
     followers: Followers = Followers.UNKNOWN
+    has_positions: bool = False
+    """Whether a member has printed a position before any follower was Ready. Many rounds find none on a busy node."""
     term: int = 0
     """The highest term that the leader has reported, or in which it was appointed."""
     voters: int = 0
@@ -259,6 +261,7 @@ def to_text(records: Mapping[str, Record]) -> str:
             inSync=[_copy_to_json(copy) for copy in record.in_sync],
             behind=[_copy_to_json(copy) for copy in record.behind],
             followers=record.followers,
+            positions=record.has_positions,
             term=record.term,
             voters=record.voters,
             phase=record.phase,
@@ -329,6 +332,7 @@ def _read_record(fields: Mapping[str, Any]) -> Record:
         in_sync=copies("inSync"),
         behind=copies("behind"),
         followers=_read_choice(fields.get("followers"), Followers.UNKNOWN),
+        has_positions=fields.get("positions") is True,
         term=_read_number(fields.get("term")),
         voters=_read_number(fields.get("voters")),
         phase=_read_choice(fields.get("phase"), Phase.HELD),

@@ -44,6 +44,8 @@ class Change:
     former: Copy | None
     reason: ChangeReason
     decided_at: float
+    is_handover: bool = False
+    """Whether the former leader has stepped down for its successor, instead of stopping first."""
     unreachable_since: float | None = None
     """When the former leader stopped answering, if that was the reason."""
     confirmed: bool = False

@@ -19,10 +19,15 @@ class ProbeError(StrEnum):
 
     CLOSED = "closed"
     UNREACHABLE = "unreachable"
+    SLOW = "slow"
     TOKEN = "token"  # noqa: S105 -- the word, not a token
     INVALID_RESPONSE = "hidden"
     TOO_LARGE = "too-large"
     KEY = "key"
+
+
+SILENCE = frozenset({ProbeError.UNREACHABLE, ProbeError.SLOW})
+"""Only reports tell these apart. The kernel also accepts connections for a Supervisor that hangs."""
 
 
 class Disconnect(NamedTuple):

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from webhook.rings.core.pods import RingPod
 from webhook.rings.gossip.reported import Process, SupervisorIdentity
 from webhook.rings.observation.census import CensusCheck
-from webhook.rings.observation.client import ProbeError
+from webhook.rings.observation.client import SILENCE, ProbeError
 from webhook.rings.observation.crash_loops import MIN_CRASHES, CrashCounter
 from webhook.rings.observation.positions import LastPosition
 from webhook.rings.observation.reconfiguration import Outcome, Reconfiguration
@@ -180,7 +180,7 @@ class ContainerState:
 
     @property
     def has_timed_out(self) -> bool:
-        return self.identity is None and self.error is ProbeError.UNREACHABLE
+        return self.identity is None and self.error in SILENCE
 
     def is_cut_off(self, now: float) -> bool:
         """Return whether its probes keep timing out, or have all been refused although its pod has become Ready."""

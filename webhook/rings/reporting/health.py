@@ -18,7 +18,7 @@ from webhook.rings.newcomers.applied import AppliedSummary
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.observation.links import BrokenLinks
 from webhook.rings.observation.supervisors import LiveSupervisor, by_group, members_of
-from webhook.rings.reporting.health_nodes import NodeHealth
+from webhook.rings.reporting.health_nodes import NodeHealth, slow_pods
 from webhook.rings.rounds.result import RoundResult
 
 JOINED_SECONDS = 10.0
@@ -115,7 +115,8 @@ class RingHealth:
     @property
     def whole(self) -> bool:
         """Whether all live pods know each other."""
-        return self.members > 0 and not (self.lost or self.never_joined or self.lost_nodes or self.stopped)
+        is_silent = self.lost_nodes or self.stopped or ProbeError.SLOW in self.unreachable
+        return self.members > 0 and not (self.lost or self.never_joined or is_silent)
 
 
 MemberAddress = tuple[str, str]
@@ -152,7 +153,9 @@ def assess_health(
     links = BrokenLinks(members)
     reference, reported = min(reports, key=lambda pair: links.best_connected_first(pair[0]))
     alive = _live_members(reference, reported)
-    missing = set(_missing_pods(alive, (pod for pod in unexplained if pod.gossips), members, unreachable, now))
+    slow = slow_pods(result)  # They are too slow for gossip, too.
+    expected = (pod for pod in unexplained if pod.gossips and pod.uid not in slow)
+    missing = set(_missing_pods(alive, expected, members, unreachable, now))
     never_joined = _never_listed(missing, reported, result.supervisors)
     suspected = {s.member_id for s in result.supervisors if short_name(s.pod, ring.namespace) in lost_before}
     cut_off = _without_other_cause(links.cut_off_from(reference, suspected), nodes, now)

@@ -7,12 +7,12 @@ from dataclasses import replace
 
 from webhook.common.commands import command
 from webhook.common.findings.model import Finding, FindingKind
-from webhook.common.findings.ring_codes import WITHOUT_KEY, RingCode
+from webhook.common.findings.ring_codes import SLOW_START_ADVICE, WITHOUT_KEY, RingCode
 from webhook.common.names.rings import Ring
 from webhook.common.text import join_names
 from webhook.inject.annotations.binds import ServiceBind
 from webhook.rings.binds.problems import BindCause, BindProblem
-from webhook.rings.core.pods import RingPod
+from webhook.rings.core.pods import RingPod, full_name
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.reporting.age import age_findings
 from webhook.rings.reporting.health import KeyProblem, NameSample, RingHealth, UnknownKey
@@ -20,6 +20,7 @@ from webhook.rings.reporting.service_state import ServiceState
 
 _PROBE_ERRORS = {
     ProbeError.UNREACHABLE: (RingCode.CONTROLLER_BLOCKED, "connections from the controller time out or are rejected"),
+    ProbeError.SLOW: (RingCode.SLOW_RESPONSE, "the Supervisor responds slowly, or not at all"),
     ProbeError.CLOSED: (RingCode.GATEWAY_CLOSED, "the HTTP gateway refuses connections"),
     ProbeError.INVALID_RESPONSE: (RingCode.GATEWAY_CLOSED, "the HTTP gateway sends an invalid response"),
     ProbeError.TOO_LARGE: (RingCode.RESPONSE_TOO_LARGE, "the HTTP gateway sends more than the controller reads"),
@@ -72,11 +73,19 @@ def health_findings(ring: Ring, health: RingHealth, ring_pods: Sequence[RingPod]
         yield _finding_about(ring, refusing, RingCode.TOKEN_REFUSED, "the HTTP gateway refuses the managed token")
     for error, pods in health.unreachable.items():
         if error is not ProbeError.KEY or pods.count > sum(key.pods.count for key in health.keys):
-            yield _finding_about(ring, pods, *_PROBE_ERRORS[error])
+            finding = _finding_about(ring, pods, *_PROBE_ERRORS[error])
+            is_starting = error is ProbeError.CLOSED and _may_be_starting(finding, ring_pods)
+            yield replace(finding, advice=SLOW_START_ADVICE) if is_starting else finding
     for key in health.keys:
         message, advice = _explain_unknown_key(key)
         yield replace(_finding_about(ring, key.pods, RingCode.KEY_UNKNOWN, message), advice=advice)
     yield from age_findings(health, ring_pods)
+
+
+def _may_be_starting(finding: Finding, ring_pods: Sequence[RingPod]) -> bool:
+    """Return whether the pods of a finding have not been Ready, and no flag explains their closed gateway."""
+    named = [pod for pod in ring_pods if full_name(pod) in finding.pods]
+    return bool(named) and not any(pod.has_been_ready or pod.gateway.is_restricted for pod in named)
 
 
 def _explain_unknown_key(key: UnknownKey) -> tuple[str, str]:

@@ -7,6 +7,8 @@
 | any              | reach it          | has marked it            | its kubelet hangs          |
 | time out         | say nothing       | has not noticed that yet | none yet: it has *stopped* |
 | time out         | any               | keeps it Ready           | the controller is blocked  |
+
+A pod that accepts connections, and responds too late, shows that its node works and that no firewall blocks it.
 """
 
 from __future__ import annotations
@@ -57,7 +59,7 @@ class _Signs:
     """What one round shows about the pods of a ring."""
 
     reporting: Collection[str]
-    """The uids of the pods that have responded."""
+    """The uids of the pods that have responded, or have at least accepted a connection."""
     timing_out: Collection[str]
     overdue: Collection[str]
     """The uids of the pods that have timed out for longer than Kubernetes needs to mark a node."""
@@ -73,6 +75,7 @@ def assess_nodes(
     """Return the state of the nodes after a round. `was_blocked` says that the previous controller was blocked."""
     answering = {supervisor.pod.uid for supervisor in result.supervisors}
     reporting = {supervisor.pod.uid for supervisor in result.supervisors if supervisor.reported}
+    reporting |= slow_pods(result)
     timeouts = {}
     for pod in pods:
         if result.unreachable.get(pod.uid) is ProbeError.UNREACHABLE and pod.uid not in reporting:
@@ -87,6 +90,11 @@ def assess_nodes(
     recent = timeouts.keys() - overdue
     stopped = frozenset(pod.uid for pod in pods if pod.uid in recent and pod.node not in lost)
     return NodeHealth(lost, hanging, stopped, timeouts, answering)
+
+
+def slow_pods(result: RoundResult) -> set[str]:
+    """Return the uids of the pods that accept connections, and do not respond in time."""
+    return {uid for uid, error in result.unreachable.items() if error is ProbeError.SLOW}
 
 
 def _timing_out_since(pod: RingPod, before: NodeHealth, now: float, *, was_blocked: bool) -> float:

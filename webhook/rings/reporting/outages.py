@@ -9,7 +9,7 @@ from __future__ import annotations
 import math
 from collections import defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import Enum
 from functools import cache
 
@@ -17,10 +17,11 @@ from webhook.common.findings.model import Finding
 from webhook.common.findings.ring_codes import RingCode
 from webhook.common.names.rings import Ring
 from webhook.common.objects.owners import Workload
-from webhook.common.text import join_names
+from webhook.common.text import join_names, pluralize
 from webhook.rings.core.pods import RingPod, full_name, short_name
 from webhook.rings.leaders.record import NO_RECORD, Followers, Obstacle, Record
 from webhook.rings.reporting.service_state import GroupSummary, ServiceState
+from webhook.rings.reporting.unready import last_ready, replaced_pods, unready_since
 
 RECOVERY_SECONDS = 40.0
 """Pods that have been Ready get this long for a restart of their service, or for a failover."""
@@ -54,6 +55,8 @@ class Outage:
     pods: Sequence[RingPod]
     synchronous: bool = True
     """If the group waits for a follower, whether the cause is synchronous replication, and not a setting of Redis."""
+    replaced: Sequence[RingPod] = ()
+    """The pods that the kubelet has evicted or rejected just before these, the newest first."""
 
     def describe(self, namespace: str | None) -> Finding:
         """Return the finding, which names the pods of `namespace` without it."""
@@ -62,6 +65,8 @@ class Outage:
         if self.symptom is Symptom.NO_FOLLOWER and self.pods[0].leader_label:
             setting = "synchronous replication" if self.synchronous else "min-slaves-to-write in its configuration"
             cause = f"its writes wait for a follower, and {names} is its only pod. Add pods, or turn off {setting}"
+        if failure := next((pod.failure for pod in self.replaced if pod.failure), ""):
+            cause += f". The kubelet has ended {pluralize(len(self.replaced), 'earlier pod')} ({failure})"
         message = f"{self.pods[0].service_group} cannot serve, because {cause}"
         return Finding(RingCode.NOT_SERVING, message, tuple(sorted(map(full_name, self.pods))))
 
@@ -71,28 +76,36 @@ def find_outages(
     read_records: Callable[[Ring], Mapping[str, Record]],
     read_services: Callable[[Ring], ServiceState],
     now: float,
+    remembered: Callable[[RingPod], float] = lambda _: math.inf,
 ) -> Iterator[Outage]:
-    """Yield the outages among the pods of any number of rings, in linear time. `now` is in seconds since the epoch."""
+    """Yield the outages among the pods of any number of rings. `now` is in seconds since the epoch.
+
+    `remembered` returns since when the controller has seen no Ready pod in the workload of a pod.
+    """
     if all(pod.ready and not pod.leader_label for pod in pods):
         return
     ready_workloads = {pod.workload for pod in pods if pod.ready}
     records_of, services_of = cache(read_records), cache(read_services)
-    for members in _groups(pods):
-        if _serves(members, ready_workloads):
+    for members, finished in _groups(pods):
+        if not members or _serves(members, ready_workloads):
             continue
         first, record, summary = members[0], NO_RECORD, GroupSummary()
         if first.has_leader_topology and first.ring:
             record = records_of(first.ring).get(first.service_group, record)
             summary = services_of(first.ring).get(first.service_group, summary)
-        if outage := _find_outage(members, record, summary, now):
-            yield outage
+        replaced = [] if any(pod.ready for pod in members) else replaced_pods(members, finished)
+        outage = _find_outage(members, record, summary, now)
+        if outage := outage or _find_outage_across_pods(members, replaced, remembered(first), now):
+            yield replace(outage, replaced=replaced)
 
 
-def _groups(pods: Sequence[RingPod]) -> Iterable[list[RingPod]]:
-    groups: dict[Hashable, list[RingPod]] = defaultdict(list)
+def _groups(pods: Sequence[RingPod]) -> Iterable[tuple[list[RingPod], list[RingPod]]]:
+    """Return the present and the finished pods of each group."""
+    groups: dict[Hashable, tuple[list[RingPod], list[RingPod]]] = defaultdict(lambda: ([], []))
     for pod in pods:
-        if pod.injected and not pod.finished and pod.owner.kind != "Job":
-            groups[_group_key(pod)].append(pod)
+        if pod.injected and pod.owner.kind != "Job":
+            present, finished = groups[_group_key(pod)]
+            (finished if pod.finished else present).append(pod)
     return groups.values()
 
 
@@ -123,6 +136,17 @@ def _find_outage(members: Sequence[RingPod], record: Record, summary: GroupSumma
             active.sort(key=lambda pod: (not pod.leader_label, not pod.running_since, pod.name))
             return Outage(symptom, active, record.synchronous)
     return None
+
+
+def _find_outage_across_pods(
+    members: Sequence[RingPod], replaced: Sequence[RingPod], remembered: float, now: float
+) -> Outage | None:
+    """Return the outage of a group whose pods are replaced before any of them has used up its time."""
+    active = sorted(filter(_is_wanted, members), key=lambda pod: pod.name)
+    if not active or any(pod.ready for pod in members):
+        return None
+    is_overdue = now >= unready_since([*members, *replaced], remembered) + FIRST_START_SECONDS
+    return Outage(Symptom.NO_READY_POD, active) if is_overdue else None
 
 
 def needs_leader(pods: Sequence[RingPod], record: Record) -> bool:
@@ -181,8 +205,8 @@ def _may_lag(follower: RingPod, record: Record) -> bool:
 
 def _deadline(symptom: Symptom, awaited: Sequence[RingPod], active: Sequence[RingPod], record: Record) -> float:
     """Return when the wait for these pods becomes an outage. `active` are those that should serve."""
-    deadlines = [failed_at + RECOVERY_SECONDS for failed_at in map(_last_ready, awaited) if failed_at]
-    if not any(map(_last_ready, active)):
+    deadlines = [failed_at + RECOVERY_SECONDS for failed_at in map(last_ready, awaited) if failed_at]
+    if not any(map(last_ready, active)):
         has_served = record.followers is not Followers.UNKNOWN if symptom is Symptom.NO_FOLLOWER else record.in_sync
         allowed = REPLACEMENT_SECONDS if has_served else FIRST_START_SECONDS
         deadlines.append(min(pod.created for pod in active) + allowed)
@@ -201,13 +225,3 @@ def _deadline_alone(leader: RingPod, record: Record) -> float:
         return math.inf
     since = max(leader.ready_since or leader.created, record.led_since, *(copy.since for copy in record.behind))
     return since + (FIRST_START_SECONDS if record.followers is Followers.UNKNOWN else REPLACEMENT_SECONDS)
-
-
-def _last_ready(pod: RingPod) -> float | None:
-    """Return when a pod stopped being Ready, even before a restart of its container, or None if it never was Ready.
-
-    The kubelet's first report sets both the start time and the condition (`updateStatusInternal` in
-    kubernetes/kubernetes, pkg/kubelet/status/status_manager.go), so a later transition is one from Ready.
-    """
-    has_changed = pod.accepted_at is not None and (pod.unready_since or 0.0) > pod.accepted_at
-    return pod.unready_since if has_changed or pod.has_been_ready else None

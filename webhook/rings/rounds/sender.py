@@ -14,7 +14,7 @@ from webhook.rings.core.pods import RingPod
 from webhook.rings.gossip.reported import SupervisorIdentity
 from webhook.rings.gossip.rumors import ElectionRumor, MemberRumor
 from webhook.rings.messages import Message, MessageHistory, MessageKind
-from webhook.rings.observation.client import ProbeError
+from webhook.rings.observation.client import SILENCE, ProbeError
 from webhook.rings.observation.containers import ContainerHistory
 from webhook.rings.observation.registry import SupervisorRegistry, still_runs
 from webhook.rings.observation.supervisors import LiveSupervisor
@@ -116,7 +116,7 @@ class MessageSender:
         identity = identities[pod]
         # Any pod can invent members. So the result must not reveal what answers at an address that the ring has lost.
         if isinstance(identity, ProbeError) and self.containers.is_in_use(rumor.endpoint):
-            return identity in (ProbeError.CLOSED, ProbeError.UNREACHABLE)
+            return identity in (ProbeError.CLOSED, *SILENCE)
         return not still_runs(rumor.member, pod, identity, [recipient.reported])
 
 

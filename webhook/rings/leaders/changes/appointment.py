@@ -30,7 +30,7 @@ def with_leader(group: Group, state: GroupState, successor: Member, reason: Chan
         is_ready = successor.is_ready and reason is not ChangeReason.FORCED
         record = (in_sync.with_member if is_ready else losses.only)(group, record, successor)
     replaced_at = dict(state.replaced_at)
-    change = Change(former=record.leader, reason=reason, decided_at=now)
+    change = Change(former=record.leader, reason=reason, decided_at=now, is_handover=state.handover is not None)
     if former:
         request = None if former.pod.switchover is None else (former.pod.uid, former.pod.switchover)
         change = replace(change, unreachable_since=former.unreachable_since, request=request)
@@ -56,15 +56,15 @@ def with_elected_leader(group: Group, state: GroupState, elected: Member) -> Gro
     if not rules.has_the_data(group, record, elected):  # The record is out of date.
         record = replace(record, in_sync=first_record.from_pods(group, elected).in_sync, behind=())
     state = with_leader(group, replace(state, record=record), elected, what_became_of_leader(group, record))
-    return replace(state, change=state.change and replace(state.change, confirmed=True), term=Term())
+    return replace(state, change=state.change and replace(state.change, confirmed=True, is_handover=False), term=Term())
 
 
 def what_became_of_leader(group: Group, record: Record) -> ChangeReason:
     """Return why the recorded leader no longer leads."""
     member = group.by_uid.get(record.leader.uid) if record.leader else None
-    if member is None or member.pod.terminating_or_finished:
+    if member is None or member.pod.is_deleted:
         return ChangeReason.POD_DELETED
-    if member is not group.running(record.leader):
+    if member.pod.finished or member is not group.running(record.leader):
         return ChangeReason.CONTAINER_ENDED
     return ChangeReason.QUORUM_LOST if member.supervisor else ChangeReason.UNREACHABLE
 

@@ -18,6 +18,7 @@ def updated(group: Group, state: GroupState) -> GroupState:
     if group.predecessor:
         phase, obstacle = state.record.phase, state.record.obstacle
         return replace(state, record=group.predecessor.record).in_phase(phase, obstacle)
+    state = replace(state, record=in_sync.with_declared_replication(group, state.record))
     state = _with_result_of_members(group, state)
     if state.record is NO_RECORD:
         return state
@@ -81,7 +82,7 @@ def _with_suspicion(group: Group, state: GroupState, leader: Member | None) -> G
 
 def _with_reports(group: Group, state: GroupState, leader: Member | None) -> Record:
     """Return the record with what the next controller cannot learn from the members any more."""
-    record = replication.with_promises(group, state.record)
+    record = losses.after_rollback(group, replication.with_promises(group, state.record), leader)
     term = leader.election.term if leader and leader.election and not state.handover else 0
     return replace(
         record,

@@ -20,6 +20,21 @@ def keeps_data(group: Group, record: Record) -> bool:
     return bool(record.in_sync) and not group.stateless and record.followers is not Followers.PASSIVE
 
 
+def is_known_to_replicate(group: Group, record: Record) -> bool:
+    """Return whether the manifest or the package declares replication. No timer overrules that."""
+    return record.has_positions or record.synchronous or any(member.pod.replicates for member in group.members)
+
+
+def with_declared_replication(group: Group, record: Record) -> Record:
+    """Return the record without passive followers if the group is known to replicate, whoever has inferred them."""
+    if record is NO_RECORD or record.followers is Followers.REPLICAS:
+        return record
+    if not record.has_positions and any(member.position for member in group.reporting):
+        record = replace(record, has_positions=True)
+    is_wrong = record.followers is Followers.PASSIVE and is_known_to_replicate(group, record)
+    return replace(record, followers=Followers.UNKNOWN) if is_wrong else record
+
+
 def copy_of(group: Group, copies: Iterable[Copy], member: Member) -> Copy | None:
     """Return the one of these copies that a member has."""
     return next((copy for copy in copies if group.holder(copy) is member), None)
@@ -105,8 +120,9 @@ def _with_kind_of_followers(group: Group, record: Record, leader: Member) -> Rec
     if record.followers is Followers.REPLICAS or not leader.is_ready:
         return record
     if len(record.in_sync) > 1 and any(member.is_ready and member is not leader for member in group.candidates):
-        return replace(record, followers=Followers.REPLICAS)
-    return replace(record, followers=Followers.PASSIVE) if has_passive_followers(group, leader) else record
+        return replace(record, followers=Followers.REPLICAS, has_positions=False)
+    are_passive = not is_known_to_replicate(group, record) and has_passive_followers(group, leader)
+    return replace(record, followers=Followers.PASSIVE) if are_passive else record
 
 
 def has_unrecorded_followers(group: Group, record: Record) -> bool:

@@ -126,6 +126,18 @@ def after_lagging_successor(group: Group, record: Record, successor: Member) -> 
     return _after_loss(group, record, record.in_sync, record.behind) if is_loss else record
 
 
+def after_rollback(group: Group, record: Record, leader: Member | None) -> Record:
+    """Return the record of a synchronous group whose leader serves below a position that the group has had.
+
+    The last leader leads again without a position, because no service runs during an election. So this shows only
+    afterward that its volume was replaced by an older one.
+    """
+    position = leader.position if leader and leader.serves and record.synchronous and not record.is_fetching else None
+    if position is None or position.detached or position.value >= record.min_position:
+        return record
+    return replace(record, min_position=position.value, unverified_at=group.now // 1)
+
+
 def with_next_best_copies(group: Group, record: Record) -> Record:
     """Return the record with which a group continues. If all copies in sync are gone, the most recent others count.
 

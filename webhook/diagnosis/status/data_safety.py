@@ -1,0 +1,151 @@
+"""Check the conditions under which the data of a group is safe (docs/leaders.md#when-your-data-is-safe).
+
+`services.py` checks the other two: that readiness includes replication, and that a disruption budget exists.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+
+from webhook.admission.protection import Protection, ReadinessSource
+from webhook.common.findings.links import DOCS_URL
+from webhook.common.findings.model import Finding
+from webhook.common.findings.ring_codes import RingCode
+from webhook.common.names.keys import PREFIX
+from webhook.common.objects.volumes import data_folder
+from webhook.common.text import join_names
+from webhook.diagnosis.status.safeguards import Safeguards
+from webhook.rings.core.pods import RingPod, full_name
+from webhook.rings.gossip.reported import SUITABILITY_HOOK
+from webhook.rings.leaders.record import Followers, Record
+from webhook.rings.reporting.service_state import GroupSummary
+
+
+@dataclass(frozen=True, slots=True)
+class DataGroup:
+    """The pods of one service group. `summary` is None if the controller has not reported on them."""
+
+    name: str
+    pods: Sequence[RingPod]
+    record: Record
+    summary: GroupSummary | None
+
+
+_Hazard = tuple[RingCode, str, str]
+"""A code, a message, and the advice, or "" for that of the code."""
+
+
+def data_findings(
+    group: DataGroup, safeguards: Mapping[str, Safeguards], name: Callable[[RingPod], str]
+) -> Iterator[Finding]:
+    """Yield one note for each hazard, with all pods that have it."""
+    affected: dict[_Hazard, list[RingPod]] = defaultdict(list)
+    for pod in group.pods:
+        guards = safeguards.get(pod.uid)
+        if guards and not guards.protection.stateless:
+            checks = (*_LEADER_CHECKS, *_CHECKS) if guards.protection.elects_leader else _CHECKS
+            for hazard in (hazard for check in checks for hazard in check(group, pod, guards)):
+                affected[hazard].append(pod)
+    for (code, message, advice), pods in affected.items():
+        names = join_names([name(pod) for pod in pods])
+        yield Finding(code, f"{names}: {message}", tuple(map(full_name, pods)), advice=advice)
+
+
+def _check_volume(group: DataGroup, pod: RingPod, guards: Safeguards) -> Iterator[_Hazard]:
+    protection, folder = guards.protection, data_folder(group.name.partition(".")[0])
+    if pod.data_volume and pod.data_volume.claim:
+        if protection.needs_volume:
+            message = f"no claim is mounted at {folder}, so the data that {group.name} keeps there is lost with the pod"
+            yield RingCode.DATA_NOT_ON_CLAIM, message, ""
+        return
+    plan = protection.plan
+    has_data = protection.elects_leader or plan.is_database or plan.cluster or guards.clustering.lost_folder
+    if has_data and not guards.has_persistent_volume:
+        yield RingCode.NO_DATA_VOLUME, f"no persistent volume keeps the data of {group.name}", ""
+
+
+def _check_liveness_probe(group: DataGroup, pod: RingPod, guards: Safeguards) -> Iterator[_Hazard]:
+    if guards.has_short_liveness_probe and (
+        pod.keeps_data or pod.has_leader_topology or guards.protection.plan.cluster
+    ):
+        message = f"the injected liveness probe restarts {group.name} if it lacks CPU time for a minute or less"
+        yield RingCode.SHORT_LIVENESS_PROBE, message, _replace_pods(pod, guards)
+
+
+def _check_restart_script(group: DataGroup, pod: RingPod, guards: Safeguards) -> Iterator[_Hazard]:
+    advice = f"Edit the container: {guards.script_obstacle}." if guards.script_obstacle else _replace_pods(pod, guards)
+    if guards.keeps_saved_state:
+        loss = "the data that the leader had not saved"
+        yield (
+            RingCode.LEADER_MAY_RESUME,
+            f"if the container of its leader restarts, {group.name} can lose {loss}",
+            advice,
+        )
+    elif guards.lacks_restart_script and len(group.pods) > 1:
+        message = f"if a container restarts while the controller is down, {group.name} can lose data"
+        yield RingCode.NO_RESTART_SCRIPT, message, advice
+
+
+def _replace_pods(pod: RingPod, guards: Safeguards) -> str:
+    protection = guards.protection
+    if protection.plan.defect and not protection.has_own_hooks and protection.elects_leader:
+        return f"Back up the data, because the package does not survive a rollout. Then {pod.workload.restart_advice}"
+    if protection.elects_leader or guards.has_persistent_volume:
+        return f"While all members are Ready, {pod.workload.restart_advice}"
+    return f"Save the data, because a new pod starts without it. Then {pod.workload.restart_advice}"
+
+
+def _check_declaration(group: DataGroup, pod: RingPod, guards: Safeguards) -> Iterator[_Hazard]:
+    if group.record.followers is Followers.PASSIVE and not pod.replicates:
+        message = f"no follower of {group.name} has become Ready, so any of them may lead, even without the data"
+        yield RingCode.REPLICATION_NOT_DECLARED, message, ""
+    elif _is_only_guessed(guards.protection) and len(group.pods) > 1:
+        message = f"the readiness command of {group.name} is only assumed to check replication"
+        yield RingCode.REPLICATION_NOT_DECLARED, message, ""
+
+
+def _is_only_guessed(protection: Protection) -> bool:
+    is_own_command = protection.readiness is ReadinessSource.OWN_COMMAND and not protection.reads_replication_field
+    return is_own_command and protection.vouched is None
+
+
+def _check_appointment(group: DataGroup, pod: RingPod, _guards: Safeguards) -> Iterator[_Hazard]:
+    message = f"the Supervisors of {group.name} elect each leader at random, even one without the data"
+    if not pod.controller_picks_leader:
+        yield RingCode.UNSAFE_FAILOVER, message, f"Remove {PREFIX}leader-appointment, so that the controller chooses."
+    elif pod.ring is None and not pod.ring_label:
+        link = f"{DOCS_URL}/move-one-service-at-a-time.md"
+        yield RingCode.UNSAFE_FAILOVER, message, f"Copy the data to a group in a ring of the controller: {link}"
+
+
+def _check_fencing(group: DataGroup, _pod: RingPod, guards: Safeguards) -> Iterator[_Hazard]:
+    plan, record = guards.protection.plan, group.record
+    if len(record.in_sync) < 2 or len(group.pods) < 2 or group.summary is None:
+        return
+    if plan.self_fencing and not group.summary.needs_follower:
+        message = f"a leader of {group.name} that is cut off keeps accepting writes, which are then lost"
+        yield RingCode.UNSAFE_FAILOVER, message, f"Add {plan.self_fencing.setting} = 1 to its configuration."
+    elif plan.leader.hooks and guards.protection.has_own_hooks and not record.synchronous:
+        message = f"{group.name} acknowledges a commit before a follower has it, so a failover can lose it"
+        yield RingCode.UNSAFE_FAILOVER, message, "Set synchronous = true in its configuration."
+
+
+def _check_asynchronous(group: DataGroup, _pod: RingPod, guards: Safeguards) -> Iterator[_Hazard]:
+    """Check what only an asynchronous service needs. The record names the kind once a follower has the data."""
+    if group.record.synchronous or group.record.followers is not Followers.REPLICAS or len(group.pods) < 2:
+        return
+    if group.summary and SUITABILITY_HOOK in group.summary.hooks:
+        message = f"{group.name} has a suitability hook, so a deleted leader stops without a handover"
+        link = f"{DOCS_URL}/leader-packages.md#compare-the-members-data"
+        yield RingCode.UNSAFE_FAILOVER, message, f"Replace that hook by a position: {link}"
+    if guards.missing_delays:
+        options = join_names([PREFIX + option for option in guards.missing_delays])
+        message = f"without {options}, the leader of {group.name} can restart with older data, which the others copy"
+        link = f"{DOCS_URL}/leader-packages.md#use-your-own-package"
+        yield RingCode.UNSAFE_FAILOVER, message, f"Annotate the pod template as `habitat-webhook new` does: {link}"
+
+
+_CHECKS = (_check_volume, _check_liveness_probe)
+_LEADER_CHECKS = (_check_restart_script, _check_declaration, _check_appointment, _check_fencing, _check_asynchronous)

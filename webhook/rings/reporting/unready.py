@@ -1,0 +1,69 @@
+"""Find out since when a workload has had no Ready pod, even if its pods keep being replaced.
+
+A pod that the kubelet has ended stays listed as Failed, so the pods show that themselves. A deleted pod leaves no
+trace, so the controller also remembers the time, and stores it on the ring's Service for `status`.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable, Mapping, Sequence
+
+import orjson
+
+from webhook.rings.core.pods import RingPod
+from webhook.rings.core.service import UNREADY_SINCE_LENGTH
+
+PAUSE_SECONDS = 60.0
+"""A workload that has had no pod for longer starts anew, as after it was scaled to zero."""
+
+
+def workload_key(pod: RingPod) -> str:
+    return f"{pod.namespace}/{pod.workload}"
+
+
+def last_ready(pod: RingPod) -> float | None:
+    """Return when a pod stopped being Ready, even before a restart of its container, or None if it never was Ready.
+
+    The kubelet's first report sets both the start time and the condition (`updateStatusInternal` in
+    kubernetes/kubernetes, pkg/kubelet/status/status_manager.go), so a later transition is one from Ready.
+    """
+    has_changed = pod.accepted_at is not None and (pod.unready_since or 0.0) > pod.accepted_at
+    return pod.unready_since if has_changed or pod.has_been_ready else None
+
+
+def replaced_pods(present: Sequence[RingPod], finished: Iterable[RingPod]) -> list[RingPod]:
+    """Return the finished pods that have led to the present ones without a pause, the newest first."""
+    since, replaced = min(pod.created for pod in present), []
+    for pod in sorted(finished, key=lambda pod: pod.finished_at, reverse=True):
+        if pod.finished_at < since - PAUSE_SECONDS:
+            break
+        since = min(since, pod.created)
+        replaced.append(pod)
+    return replaced
+
+
+def unready_since(pods: Sequence[RingPod], remembered: float = math.inf) -> float:
+    """Return since when none of these present and replaced pods has been Ready."""
+    began = min(remembered, *(pod.created for pod in pods))
+    return max(began, *(last_ready(pod) or began for pod in pods))
+
+
+def to_text(times: Mapping[str, float]) -> str:
+    """Return JSON of at most UNREADY_SINCE_LENGTH characters, or "". If not all workloads fit, the first ones do."""
+    stored, length = {}, 1
+    for key, since in sorted(times.items()):
+        length += len(orjson.dumps({key: int(since)})) - 1
+        if length > UNREADY_SINCE_LENGTH:
+            break
+        stored[key] = int(since)
+    return orjson.dumps(stored).decode() if stored else ""
+
+
+def from_text(text: str) -> dict[str, float]:
+    """Parse the JSON, and omit anything that the controller would not write. Anyone may change a Service."""
+    try:
+        stored = orjson.loads(text) if 0 < len(text) <= UNREADY_SINCE_LENGTH else None
+    except ValueError:
+        return {}
+    return {key: since for key, since in stored.items() if isinstance(since, int)} if isinstance(stored, dict) else {}
