@@ -6,8 +6,10 @@ from typing import Any
 
 import pytest
 
+from testbed.samples.other_webhooks import add_istio
 from testbed.samples.pods import patched
-from webhook.admission.protection import Protection, ReplicationCheck, read_protection
+from webhook.admission.protection import Protection, ReadinessSource, ReplicationCheck, read_protection
+from webhook.common.plans.catalog import find_plan
 from webhook.inject import record
 from webhook.rings.core.data_volume import DataVolume
 from webhook.rings.core.pod_parser import ring_pod
@@ -120,3 +122,29 @@ def test_no_probe_repairs_the_hooks_of_a_plan_that_is_known_to_fail(
 ) -> None:
     replication = protection(COMMAND | container, LEADER | {"service": "mysql"} | annotations).replication()
     assert replication is (ReplicationCheck.BROKEN if is_broken else ReplicationCheck.CHECKED)
+
+
+REDIS_COMMAND = {"readinessProbe": {"exec": {"command": ["sh", "-c", find_plan("core/redis").leader.ready_command]}}}
+
+
+@pytest.mark.parametrize(
+    ("container", "annotations", "replicates"),
+    [
+        (COMMAND, {}, False),
+        ({}, VOUCHED, True),
+        (REDIS_COMMAND, {}, True),
+        ({}, {"service": "redis", "package": "core/redis"}, True),
+        ({}, {"service": "mysql", "package": "core/mysql"}, False),
+    ],
+    ids=["guess", "declared", "Redis from new, in any image", "public Redis", "broken plan"],
+)
+def test_group_is_known_to_replicate_only_by_a_declaration_or_its_plan(container, annotations, replicates):
+    assert ring_pod(pod(container, LEADER | annotations)).replicates is replicates
+
+
+def test_probe_of_the_gateway_is_recognized_after_istio_has_rewritten_it():
+    meshed = pod(GATEWAY, LEADER)
+    add_istio(meshed)
+    assert meshed["spec"]["containers"][0]["readinessProbe"] != GATEWAY["readinessProbe"]
+    found = read_protection(meshed, record.read(meshed["metadata"]["annotations"]))
+    assert found.readiness is ReadinessSource.HEALTH_HOOK

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from typing import Any
 
 from webhook.common.objects.volumes import data_folder, has_persistent_mount, mount_containing
 from webhook.inject.annotations.spec import SupervisorSpec
 
-DATABASES = ("consul", "elasticsearch", "etcd", "mysql", "postgresql", "rabbitmq", "redis")
-"""The services in webhook/common/plans that keep data, without their versions. The engine reads no files."""
+_DATABASE = re.compile(r"(?:consul|elasticsearch|etcd|mysql|postgresql|postgresql-with-ext|rabbitmq|redis)[0-9]*")
+"""The services in webhook/common/plans that keep data. The engine reads no files, so a test compares the two."""
 
 
 def may_have_data(pod: Mapping[str, Any], container: Mapping[str, Any], spec: SupervisorSpec) -> bool:
@@ -19,7 +20,7 @@ def may_have_data(pod: Mapping[str, Any], container: Mapping[str, Any], spec: Su
         return not options.stateless
     if options.topology == "leader" or options.resolve_members == "true" or options.data_volume or options.data_claim:
         return True
-    if spec.service.rstrip("0123456789") in DATABASES:
+    if _DATABASE.fullmatch(spec.service):
         return True
     at_folder = mount_containing(container, data_folder(spec.service))
     return (bool(at_folder) and not at_folder.get("readOnly")) or has_persistent_mount(pod, container)

@@ -92,7 +92,7 @@ def test_label_goes_to_the_first_leader_and_is_removed_before_the_next_gets_it(h
     report(harness, ONE, TWO, leader=ONE)
     assert (label_writes(harness), harness.metric("leaderless_groups")) == ([("web-1", LEADS)], 0)
     assert harness.api.objects["pods"]["shop/web-1"]["metadata"]["labels"] == {LEADER_LABEL: LEADS}
-    report(harness, as_leader(ONE), TWO, leader=TWO, change=replaced(ONE, ChangeReason.SWITCHOVER))
+    report(harness, as_leader(ONE), TWO, leader=TWO, change=replaced(ONE, ChangeReason.SWITCHOVER, is_handover=True))
     assert label_writes(harness) == [("web-1", ""), ("web-1", "false"), ("web-2", LEADS), ("web-1", "")]
     clause = ChangeReason.SWITCHOVER.clause
     assert [event[2:4] for event in harness.service_events()] == [
@@ -128,13 +128,13 @@ def test_label_is_removed_from_an_ending_pod_and_from_duplicates(
     ("cause", "reason"),
     [
         (ChangeReason.POD_DELETED, "LeaderHandedOver"),
-        (ChangeReason.QUORUM_LOST, "LeaderHandedOver"),
+        (ChangeReason.POD_DELETED, "LeaderElected"),
         (ChangeReason.CONTAINER_ENDED, "LeaderElected"),
     ],
 )
 def test_event_says_why_the_leader_has_changed(harness: Harness, cause: ChangeReason, reason: str) -> None:
     report(harness, as_leader(ONE), TWO, not_leading={ONE.uid})
-    report(harness, ONE, TWO, leader=TWO, change=replaced(ONE, cause))
+    report(harness, ONE, TWO, leader=TWO, change=replaced(ONE, cause, is_handover=reason == "LeaderHandedOver"))
     [event] = harness.service_events()
     assert (event.reason, f"after web-1, {cause.clause}." in event.note) == (reason, True)
 

@@ -118,6 +118,23 @@ def test_node_is_not_lost_while_one_of_its_pods_answers(harness: Harness) -> Non
     assert (health.lost_nodes, health.stopped) == (NameSample(), LAST)
 
 
+def test_slow_pods_are_blamed_neither_on_their_node_nor_on_a_firewall(harness: Harness, clock: Clock) -> None:
+    pods = [pod(n, has_leader_topology=False, ready=True, node="ab"[n > 3]) for n in range(1, 6)]
+    for _ in range(2):
+        health = observe(harness, SPLIT, pods=pods, failed=dict.fromkeys((4, 5), ProbeError.SLOW))
+        assert [finding.kind.code for finding in health_findings(RING, health, pods)] == ["SlowResponse"]
+        clock.now += 120
+
+
+@pytest.mark.parametrize(
+    ("fields", "names_flags"),
+    [({"ready": False}, False), ({"ready": False, "gateway_is_restricted": True}, True), ({}, True)],
+)
+def test_gateway_of_a_pod_that_starts_slowly_is_not_blamed_on_a_flag(fields, names_flags) -> None:
+    [finding] = health_findings(RING, RingHealth(unreachable={ProbeError.CLOSED: LAST}), [pod(5, **fields)])
+    assert ("--http-disable" in finding.advice) is names_flags
+
+
 @pytest.mark.parametrize("is_new_pod", [True, False], ids=["never answered", "controller restarted"])
 def test_controller_that_is_known_to_be_blocked_says_so_at_once(harness: Harness, is_new_pod: bool) -> None:
     blocked = RingHealth(unreachable={ProbeError.UNREACHABLE: LAST})

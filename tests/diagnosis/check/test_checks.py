@@ -66,6 +66,7 @@ CASES = [
     (checks.replicas, {"admission": webhook_deployment(replicas=1)}, "ok: "),
     (checks.replicas, {"admission": webhook_deployment(replicas=0)}, "error: "),
     (checks.replicas, {"controller": None}, "note: "),
+    (checks.replicas, {"controller": {"spec": {"replicas": 1}, "status": {"readyReplicas": 1}}}, "note: "),
     (checks.failure_policy, {"admission": webhook_deployment(replicas=1)}, "note: failurePolicy Fail with one replica"),
     (
         checks.failure_policy,

@@ -128,3 +128,16 @@ def test_policy_is_tried_on_live_pods_whatever_their_owner(api_version, action, 
         }
         examiner.examine_workload(Mock(kind="StatefulSet"), KubeObject(workload, (), "apps/v1", "StatefulSet"))
         assert len(examiner.findings) == count
+
+
+@pytest.mark.parametrize(
+    ("default", "is_held"),
+    [({"org": "acme"}, True), ({"ring": "other"}, True), ({"ring-key": "none"}, True), ({"probes": "startup"}, False)],
+)
+def test_workload_with_data_is_not_restarted_if_a_default_would_move_its_pods(default, is_held):
+    shop = Namespace("shop", SHOP.labels, default)
+    dry_run = SimpleNamespace(webhook_version="0.8.0", restart_obstacle="")
+    examiner = Examiner([], DEFAULT_INSTALLATION, {"shop": shop}, dry_run, injects_like_webhook=True)
+    examiner.examine_pod(injected_pod("web-1", topology="leader", data_claim="data"))
+    [finding], [target] = examiner.findings, examiner.restart_targets.values()
+    assert ("another group" in finding.advice, "another group" in target.obstacle) == (is_held, is_held)

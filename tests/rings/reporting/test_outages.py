@@ -43,7 +43,24 @@ def symptoms(record: Record | None, pods: list[dict], seconds: float) -> list[st
     return [outage.symptom.code for outage in outages]
 
 
+def evicted(created: float, **fields) -> dict:
+    """Return a pod that the kubelet has evicted 25 seconds after its creation."""
+    times = {"created": NOW + created, "finished_at": NOW + created + 25}
+    return PENDING | TERMINATING | {"finished": True, "failure": "Evicted: no space"} | times | fields
+
+
+EVICTED = [evicted(seconds) for seconds in range(0, 275, 25)]
+LATEST = PENDING | {"created": NOW + 275}
+
 OUTAGES = {
+    "each pod is evicted": (None, [*EVICTED, LATEST], 300, "NoReadyPod"),
+    "an old eviction does not count": (None, [evicted(-86400), *EVICTED, LATEST], 300, "NoReadyPod"),
+    "an evicted pod has served": (
+        None,
+        [evicted(-25, accepted_at=NOW - 25, unready_since=NOW), *EVICTED, LATEST],
+        300,
+        "NoReadyPod",
+    ),
     "all probes fail": (None, [FAILED, FAILED], 40, "NoReadyPod"),
     "a new pod does not hide it": (None, [FAILED, PENDING | {"created": NOW + 30}], 40, "NoReadyPod"),
     "another workload does not hide it": (None, [FAILED, owned_by("StatefulSet")], 40, "NoReadyPod"),
@@ -91,6 +108,8 @@ QUIET = {
     "one asynchronous pod": (REPLICAS, [LEADS]),
     "a follower in sync whose pod is not listed": (replace(FENCING, in_sync=FENCING.in_sync * 2), [LEADS]),
     "synchronous standbys": (replace(FENCING, followers=Followers.PASSIVE), [LEADS, STANDBY]),
+    "a pod serves after evictions": (None, [*EVICTED, READY]),
+    "scaled to 0 after evictions": (None, EVICTED),
     "a Job that waits": (None, [PENDING | owned_by("Job")]),
     "a finished pod": (None, [FAILED | TERMINATING | {"finished": True}]),
     "scaled to 0": (REPLICAS, [FAILED | TERMINATING | LEADS]),
@@ -106,6 +125,15 @@ def test_outage_begins_after_its_grace_period(record, pods, seconds, symptom):
 @pytest.mark.parametrize(("record", "pods"), QUIET.values(), ids=QUIET)
 def test_group_that_serves_or_has_no_clients_is_no_outage(record, pods):
     assert symptoms(record, pods, 86400) == []
+
+
+def test_outage_quotes_the_kubelet_about_evicted_pods():
+    pods = [numbered_pod(n, **fields) for n, fields in enumerate([*EVICTED, LATEST])]
+    (outage,) = find_outages(pods, lambda _: {}, lambda _: {}, NOW + 300)
+    assert outage.describe("shop").message == (
+        "web.default cannot serve, because no pod is Ready: web-11. "
+        "The kubelet has ended 11 earlier pods (Evicted: no space)"
+    )
 
 
 def test_outage_of_a_leader_without_followers_says_what_to_do():

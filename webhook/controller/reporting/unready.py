@@ -51,8 +51,8 @@ class UnreadyTimes:
                 waits.pop(key, None)
             else:
                 ring = self._services.context.index.ring_of(members[0])
-                earlier = waits[key].since if key in waits else self._stored(ring).get(key, math.inf)
-                waits[key] = _Wait(unready.unready_since(members, earlier), now, ring)
+                earlier = waits[key].since if key in waits else self._stored(ring).get(key, now)
+                waits[key] = _Wait(max(earlier, *(unready.last_ready(pod) or 0.0 for pod in members)), now, ring)
         before, self._waits, self._texts = self._texts, waits, _long_waits(waits, now)
         rings = self._services.rings() if before is None else before.keys() | self._texts.keys()
         self._enqueue({ring for ring in rings if self._texts.get(ring, "") != self._annotation(ring)})

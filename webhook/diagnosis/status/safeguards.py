@@ -159,7 +159,8 @@ def _has_short_liveness_probe(container: Mapping[str, Any], injection: record.In
     if not injection.has_created("livenessProbe") or has_edited_timing(container, "livenessProbe", injection):
         return False
     probe = mapping(container, "livenessProbe")
-    return 0 < probe.get("periodSeconds", 0) * probe.get("failureThreshold", 0) < DATA_LIVENESS_SECONDS
+    seconds: int = probe.get("periodSeconds", 0) * probe.get("failureThreshold", 0)
+    return 0 < seconds < DATA_LIVENESS_SECONDS
 
 
 def _has_flag(words: Iterable[str], option: str) -> bool:

@@ -95,7 +95,9 @@ def find_outages(
             summary = services_of(first.ring).get(first.service_group, summary)
         replaced = [] if any(pod.ready for pod in members) else replaced_pods(members, finished)
         outage = _find_outage(members, record, summary, now)
-        if outage := outage or _find_outage_across_pods(members, replaced, remembered(first), now):
+        if outage is None and not record.in_sync:  # The record of a group that has served has such a time itself.
+            outage = _find_outage_across_pods(members, replaced, remembered(first), now)
+        if outage:
             yield replace(outage, replaced=replaced)
 
 

@@ -154,7 +154,7 @@ def test_client_tries_its_tokens_until_one_is_accepted(tokens: tuple[str, ...], 
 def test_slow_response_times_out(monkeypatch: pytest.MonkeyPatch, head: bytes) -> None:
     monkeypatch.setattr(client, "RESPONSE_SECONDS", 0.1)
     with serving(endless(head)) as target:
-        assert CLIENT.fetch_state(target) is ProbeError.UNREACHABLE
+        assert CLIENT.fetch_state(target) is ProbeError.SLOW
 
 
 def test_client_reports_deep_nesting_as_invalid_but_raises_its_own_bugs(monkeypatch: pytest.MonkeyPatch) -> None:

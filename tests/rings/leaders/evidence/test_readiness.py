@@ -18,10 +18,11 @@ from tests.rings.leaders.groups import (
     state,
     view,
 )
+from webhook.rings.gossip.reported import Position
 from webhook.rings.leaders.changes.updates import updated
 from webhook.rings.leaders.evidence.readiness import Readiness
 from webhook.rings.leaders.machine import decide
-from webhook.rings.leaders.record import Followers
+from webhook.rings.leaders.record import Followers, Obstacle, from_text, to_text
 
 
 @pytest.mark.parametrize("container", [{}, {"running_since": NOW - 20, "member_id": "id9"}], ids=["same", "restarted"])
@@ -48,6 +49,25 @@ def test_member_is_not_in_sync_by_the_status_that_it_had_before_it_followed(cont
 def test_followers_that_never_become_ready_are_standbys_unless_they_may_still_copy(leader, age, followers) -> None:
     before = state(1, followers=Followers.UNKNOWN)
     assert updated(group(leading(**leader), new(2, age=age)), before).record.followers is followers
+
+
+@pytest.mark.parametrize("stored", [Followers.UNKNOWN, Followers.PASSIVE])
+@pytest.mark.parametrize("sign", [{"replicates": True}, {"position": Position(0)}], ids=["manifest", "position"])
+def test_group_that_is_known_to_replicate_has_no_passive_followers(sign, stored) -> None:
+    after = updated(group(leading(**sign), new(2, age=9000)), state(1, followers=stored))
+    assert after.record.followers is Followers.UNKNOWN
+
+
+def test_position_counts_for_the_next_controller_in_a_round_that_finds_none() -> None:
+    seen = updated(group(leading(position=Position(0)), new(2)), state(1, followers=Followers.UNKNOWN))
+    stored = replace(seen, record=from_text(to_text({"web.default": seen.record}))["web.default"])
+    assert updated(group(leading(), new(2, age=9000)), stored).record.followers is Followers.UNKNOWN
+
+
+def test_stored_passive_followers_do_not_replace_a_leader_that_is_gone_if_they_replicate() -> None:
+    followers = (new(number, view(2, 3, dead=[1]), replicates=True) for number in (2, 3))
+    decision = decide(group(*followers), state(1, claims=True, followers=Followers.PASSIVE))
+    assert decision.state.record.obstacle is Obstacle.NO_DATA
 
 
 def test_group_that_has_had_a_ready_follower_never_has_standbys() -> None:

@@ -1,0 +1,100 @@
+"""Test that `status` notes each condition for safe data that a group does not meet."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from testbed.samples.pods import a_pod, patched, with_redis
+from testbed.samples.ring_pods import stored
+from webhook.diagnosis.status.data_safety import DataGroup, data_findings
+from webhook.diagnosis.status.safeguards import read_safeguards
+from webhook.inject import probes
+from webhook.rings.core.pod_parser import ring_pod
+from webhook.rings.leaders.record import Copy, Followers, Record
+from webhook.rings.reporting.service_state import GroupSummary
+
+SAFE = {
+    "topology": "leader",
+    "checks_replication": "true",
+    "data_volume": "data",
+    "restart_delay": "10",
+    "shutdown_timeout": "60",
+}
+CLAIM = {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data-0"}}]}
+COPY = Copy(namespace="shop", pod="p", uid="u")
+IN_SYNC = Record(in_sync=(COPY, COPY), followers=Followers.REPLICAS)
+FENCED = GroupSummary(needs_follower=True)
+COMMAND = {"readinessProbe": {"exec": {"command": ["/bin/sh", "-c", "has-caught-up"]}}}
+OWN_PACKAGE, STANDALONE = {"service": "db"}, dict.fromkeys(SAFE)
+POSTGRESQL = {"service": "postgresql15", "package": "core/postgresql15"}
+OUR_HOOKS = {"args": ["--config-from", "/hooks"], "image": "core/postgresql15:15.6"}
+
+
+def notes(options=None, *, spec=CLAIM, record=IN_SYNC, summary=FENCED, **container) -> dict[str, str]:
+    """Return the message and the advice of each note about three pods. An option that is None is left out."""
+    chosen = {name: value for name, value in (SAFE | (options or {})).items() if value is not None}
+    pods, safeguards = [], {}
+    for number in range(3):
+        bare = a_pod(with_redis(**chosen), spec=spec, **container)
+        bare["metadata"] |= {"name": f"db-{number}", "namespace": "shop"}
+        raw = stored(patched(bare))
+        pods.append(pod := ring_pod(raw))
+        safeguards[pod.uid] = read_safeguards(raw, pod)
+    found = data_findings(DataGroup(pods[0].service_group, pods, record, summary), safeguards, lambda pod: pod.name)
+    return {finding.kind.code: f"{finding.message}. {finding.advice}" for finding in found}
+
+
+HAZARDS = {
+    "no volume": ({"data_volume": None}, {"spec": {}}, "NoDataVolume", "new --storage"),
+    "a single Redis without one": (STANDALONE, {"spec": {}}, "NoDataVolume", "redis.default"),
+    "nor an etcd": (STANDALONE | {"service": "etcd", "package": "core/etcd"}, {"spec": {}}, "NoDataVolume", "etcd"),
+    "no known shell": ({"ready_port": "80"}, {}, "NoRestartScript", "set command: [/init.sh]"),
+    "shared /dev/shm": ({}, {"spec": CLAIM | {"hostIPC": True}}, "NoRestartScript", "medium: Memory at /dev/shm"),
+    "a guess": ({"checks_replication": None}, COMMAND, "ReplicationNotDeclared", "only assumed"),
+    "passive followers": (
+        OWN_PACKAGE | {"checks_replication": None},
+        {"record": replace(IN_SYNC, followers=Followers.PASSIVE)},
+        "ReplicationNotDeclared",
+        "any of them may lead",
+    ),
+    "no appointment": ({"leader_appointment": "none"}, {}, "UnsafeFailover", "Remove habitat.sh/leader-appointment"),
+    "an external ring": ({"peer": "10.0.0.9"}, {}, "UnsafeFailover", "at random"),
+    "Redis needs no follower": ({}, {"summary": GroupSummary()}, "UnsafeFailover", "min-slaves-to-write = 1"),
+    "asynchronous PostgreSQL": (POSTGRESQL, OUR_HOOKS, "UnsafeFailover", "synchronous = true"),
+    "a suitability hook": (
+        OWN_PACKAGE,
+        {"summary": GroupSummary(frozenset({"suitability"}))},
+        "UnsafeFailover",
+        "hook",
+    ),
+    "no restart delay": ({"restart_delay": None}, {}, "UnsafeFailover", "without habitat.sh/restart-delay, the"),
+}
+QUIET = {
+    "Redis": ({}, {}),
+    "PostgreSQL": (POSTGRESQL | {"restart_delay": None}, OUR_HOOKS | {"record": replace(IN_SYNC, synchronous=True)}),
+    "a stateless group": (STANDALONE | {"topology": "leader", "stateless": "true"}, {"spec": {}}),
+    "a web server": (STANDALONE | {"service": "web"}, {"spec": {}}),
+    "a volume of the node": ({}, {"spec": {"volumes": [{"name": "data", "hostPath": {"path": "/data"}}]}}),
+    "the advised command": ({"ready_port": "80"}, {"command": ["/init.sh"]}),
+}
+
+
+@pytest.mark.parametrize(("options", "fields", "code", "words"), HAZARDS.values(), ids=HAZARDS)
+def test_hazard_has_one_note_for_all_of_its_pods(options, fields, code, words):
+    found = notes(options, **fields)
+    assert list(found) == [code]
+    assert found[code].startswith("db-0, db-1 and db-2: ")
+    assert words in found[code]
+
+
+@pytest.mark.parametrize(("options", "fields"), QUIET.values(), ids=QUIET)
+def test_group_that_meets_the_conditions_has_no_note(options, fields):
+    assert notes(options, **fields) == {}
+
+
+def test_liveness_probe_of_an_earlier_release_is_noted_only_in_a_pod_with_data(monkeypatch):
+    monkeypatch.setattr(probes, "may_have_data", lambda *_: False)
+    assert list(notes()) == ["ShortLivenessProbe"]
+    assert notes(STANDALONE | {"service": "web"}, spec={}) == {}
