@@ -1,9 +1,10 @@
-"""Create and remove the cgroup below which a kubelet keeps its pods, with cgroup v1 or v2."""
+"""Create and remove the cgroup below which a kubelet keeps its pods, and limit a container, with cgroup v1 or v2."""
 
 from __future__ import annotations
 
 import contextlib
 import os
+from collections.abc import Iterator
 from pathlib import Path
 
 from testbed.controlplane.client import wait_for
@@ -35,6 +36,29 @@ def remove(name: str) -> None:
         return not any(cgroup.exists() for cgroup in cgroups)
 
     wait_for(f"the removal of the cgroup {name}", removed)
+
+
+@contextlib.contextmanager
+def cpu_limit(pid: int, millicores: int) -> Iterator[None]:
+    """Limit the cgroup of a process during the block. The period is a second, so the limit can be one millicore."""
+    entries = (line.split(":", 2) for line in Path(f"/proc/{pid}/cgroup").read_text().splitlines())
+    paths = {controller: path.lstrip("/") for _, names, path in entries for controller in names.split(",")}
+    quota, period = millicores * 1000, 1_000_000
+    if "cpu" in paths:
+        folder = CGROUPS / "cpu" / paths["cpu"]
+        limits = {folder / "cpu.cfs_period_us": str(period), folder / "cpu.cfs_quota_us": str(quota)}
+    else:
+        limits = {CGROUPS / paths[""] / "cpu.max": f"{quota} {period}"}
+
+    def restore(file: Path, value: str) -> None:
+        with contextlib.suppress(FileNotFoundError):  # The container has ended.
+            file.write_text(value)
+
+    with contextlib.ExitStack() as cleanup:
+        for file, value in limits.items():
+            cleanup.callback(restore, file, file.read_text())
+            file.write_text(value)
+        yield
 
 
 def _hierarchies() -> list[Path]:

@@ -69,6 +69,7 @@ from testbed.services import (
     web,
 )
 from testbed.services.connection import connected, require_tools
+from testbed.services.hazards import evictions, followers, restart_script, starvation
 from testbed.services.installation import limits, permissions, readme, repairs
 from testbed.services.maintenance import drains, failures
 from testbed.services.packages import (
@@ -87,6 +88,7 @@ from testbed.services.packages import (
     REDIS_DEFAULTS,
     REDIS_PORT,
     REPORT,
+    SCHEDULER,
     SLOW_GREETERS,
     WEB,
     packages,
@@ -110,6 +112,7 @@ MODULES += (rejections, apiserver_outage, hardening, neighbors)
 MODULES += (readme, limits, permissions, repairs)
 MODULES += (data_procedures, key_procedures)
 MODULES += (drains, failures)
+MODULES += (followers, starvation, evictions, restart_script)
 SCENARIOS = [scenario for module in MODULES for scenario in module.SCENARIOS]
 ERRORS = (
     NodeError,
@@ -215,7 +218,7 @@ def _installed_product(
         cluster, registry = cleanup.enter_context(connected(arguments.kubeconfig, scratch, keep=keep))
         product = Product(cluster, registry, cleanup.enter_context(fake_builder()), built[0], tree)
         greeters = (GREETER, BINDING_GREETER, COPYING_GREETER, RECONFIGURING_GREETER, *SLOW_GREETERS.values())
-        for ident in (*WEB.values(), *PROXIES.values(), REPORT, *greeters):
+        for ident in (*WEB.values(), *PROXIES.values(), REPORT, SCHEDULER, *greeters):
             product.builder.publish(ident, PLAN, f"port = {HTTP_PORT}\n", (HTTP_PORT,))
         for ident in (REDIS, RECONFIGURING_REDIS):
             product.builder.publish(ident, PLAN, REDIS_DEFAULTS, (REDIS_PORT,))
@@ -272,6 +275,7 @@ def _options(arguments: argparse.Namespace) -> Options:
 def _needs_workers(operation: str) -> bool:
     areas = ("data/", "availability/", "supervisor/", "gateway/cost", "stop/node/", "own-builder/", "rollout/webhook")
     areas += ("rejected/", "apiserver-down/", "hardened/", "neighbors/", "installation/", "maintenance/")
+    areas += ("hazards/",)
     return operation.startswith(areas) or operation.endswith((*upgrade.NODE_OPERATIONS, "node-dies", "binds/restart"))
 
 

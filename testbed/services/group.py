@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from testbed.controlplane.client import WaitError
+from testbed.node.pods import Manifest
 from testbed.services import nodes, replication
 from testbed.services.clients import Traffic, client
 from testbed.services.databases import Database, database_of, has_entries, lost_writes, other_clients
@@ -51,6 +52,10 @@ class Setup:
     """Without it, a read-only leader resumes its role after a restart."""
     requests_cpu: bool = False
     """Pods without a CPU request starve for seconds while a controller starts on the same cores."""
+    resources: Manifest | None = None
+    """The container's requests and limits, in place of those from `new`."""
+    gateway_auth: str = ""
+    """The value of `habitat.sh/gateway-auth`, in place of that from `new`."""
 
 
 @dataclass
@@ -82,6 +87,10 @@ class Group:
             workload.container.setdefault("env", []).append({"name": "HAB_LAUNCH_BINARY", "value": ""})
         if setup.requests_cpu:
             workload.container["resources"] = {"requests": {"cpu": "500m"}}
+        if setup.resources is not None:
+            workload.container["resources"] = setup.resources
+        if setup.gateway_auth:
+            workload.annotations["habitat.sh/gateway-auth"] = setup.gateway_auth
         if setup.volumes:
             run.cleanup.enter_context(host_volumes(workload, run.scratch, 0o777))
         database.prepare(workload)

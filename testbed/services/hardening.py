@@ -44,9 +44,9 @@ Cases = Mapping[str, tuple[str, Case]]
 """The kind of image and the case of each pod, by its name."""
 
 
-def _manifest(run: Run, name: str, kind: str, case: Case, program: str) -> Manifest:
+def _manifest(run: Run, name: str, kind: str, case: Case, program: str, **annotations: str) -> Manifest:
     image = exported_image(run.product, _IMAGES[kind], runtimes.packages())
-    manifest = case.manifest(name, image, discovery="none", config=f'program = "{program}"')
+    manifest = case.manifest(name, image, discovery="none", config=f'program = "{program}"', **annotations)
     manifest["spec"] |= {"nodeName": nodes.workers(run.product)[FAILING].name, "terminationGracePeriodSeconds": 1}
     del manifest["spec"]["containers"][0]["imagePullPolicy"]
     return manifest
@@ -134,7 +134,8 @@ def _restarts(run: Run, program: str, kind: str) -> None:
     offset = list(runtimes.RESPONSES).index(program) + list(_IMAGES).index(kind)
     chosen = [Case(user, bool(limit), (limit + offset) % 2 == 1) for user in USERS for limit in range(2)]
     cases = {case.name: (kind, case) for case in chosen}
-    manifests = [_manifest(run, name, kind, case, program) for name, (_, case) in cases.items()]
+    # The liveness probe of a pod with data would wait for five minutes.
+    manifests = [_manifest(run, name, kind, case, program, stateless="true") for name, (_, case) in cases.items()]
     Pods(run.product.cluster, run.namespace).apply(manifests)
     _compare(run, "start", cases, _wait_until_served(run, program, cases, {}), 1)
     for starts, (event, restart) in enumerate(_RESTARTS.items(), 2):

@@ -31,6 +31,7 @@ _WEB_HOOKS = {
     "listens-and-exits": f"{_HTTPD} &\nsleep {CRASH_SECONDS}\nkill $!\necho 'cannot continue'\nexit 1",
     "hangs": "exec sleep 86400",
 }
+_SCHEDULER_RUN = "{{#if svc.me.leader}}\nexec " + _HTTPD + "\n{{/if}}\nexec sleep 86400"
 WEB = {name: f"acme/web/1.{minor}.0/{RELEASE}" for minor, name in enumerate(_WEB_HOOKS)}
 REDIS = f"acme/redis/7.0.0/{RELEASE}"
 RECONFIGURING_REDIS = f"acme/redis/7.0.1/{RELEASE}"
@@ -61,6 +62,8 @@ SLOW_GREETERS = {
 """Their `init` hook takes twelve seconds, and may copy the configuration. The `reconfigure` hook of `copies-twice`
 copies it again and reloads it. Those of the others cannot reload the greeting. `template` copies the configuration, has
 such a hook, and has the greeting in the template of `init`."""
+SCHEDULER = f"acme/scheduler/1.0.0/{RELEASE}"
+"""Only its leader runs a web server. Its followers are passive."""
 REPORT = f"acme/report/1.0.0/{RELEASE}"
 """It binds to PostgreSQL with a password, and runs a query for each request to REPORT_PATH."""
 REPORT_PATH = "/cgi-bin/query"
@@ -169,6 +172,10 @@ repl-diskless-sync yes
 repl-diskless-sync-delay 0
 repl-diskless-load swapdb
 {{/if}}
+{{#if cfg.copy_delay}}
+repl-diskless-sync yes
+repl-diskless-sync-delay {{cfg.copy_delay}}
+{{/if}}
 {{#if cfg.maxclients}}
 maxclients {{cfg.maxclients}}
 {{/if}}
@@ -228,6 +235,7 @@ def _build(folder: Path, programs: Mapping[str, Path], version: str) -> None:
     harts.supervisor(origins, Packages(folder, version).origin, replaced=real_files, version=version)
     for name, hook in _WEB_HOOKS.items():
         _service(origins, WEB[name], HTTP_PORT, hook, {"www/index.html": f"{name}\n"}, BINDS_OPTIONAL="cache=port")
+    _service(origins, SCHEDULER, HTTP_PORT, _SCHEDULER_RUN, {"www/index.html": "leader\n"})
     redis: dict[str, str | bytes] = {**relocated("redis-server", "redis-cli"), "config/redis.conf": _REDIS_CONFIG}
     redis |= {"config/min-replicas": _MIN_REPLICAS, "default.toml": REDIS_DEFAULTS}
     _service(origins, REDIS, REDIS_PORT, _REDIS_RUN, redis)

@@ -18,7 +18,6 @@ from testbed.services.workload import Pod, until
 
 CONTROL = "data/restart/no-controller/control"
 FROZEN_SECONDS = 18
-"""The liveness probe would end a container that is frozen for much longer."""
 NO_CONTROLLER_SECONDS = 60
 """The members need most of this time for an election if their ring has 30 former members."""
 
@@ -49,7 +48,7 @@ def _without_controllers(run: Run) -> Iterator[None]:
         time.sleep(NO_CONTROLLER_SECONDS)
 
 
-def _kill(run: Run, group: Group, result: Result, *, case: str, controllers: bool) -> None:
+def kill_member(run: Run, group: Group, result: Result, *, case: str, controllers: bool) -> None:
     """Kill a member that has saved its election, and whose snapshot lacks half of the entries."""
     leader = group.workload.leader()
     follower = next(pod for pod in group.pods() if pod.uid != leader.uid)
@@ -86,7 +85,7 @@ def _kill(run: Run, group: Group, result: Result, *, case: str, controllers: boo
 
 def _control(run: Run, group: Group, result: Result) -> None:
     """Let a leader erase data, which must be reported. The control shows that the other tries can fail."""
-    _kill(run, group, result, case="followers-up", controllers=False)
+    kill_member(run, group, result, case="followers-up", controllers=False)
     result.misses = [miss for miss in result.misses if miss != "old entries were lost"]
     result.require(result.lost and result.lost[0], "the control has lost nothing")
 
@@ -95,7 +94,7 @@ def _scenarios(kind: str, setup: Setup) -> Iterator[Scenario]:
     for prefix, controllers in (("", True), ("no-controller/", False)):
         for case in ("followers-up", "frozen-follower", "follower"):
             name = f"data/restart/{prefix}{kind}/{case}"
-            attempt = functools.partial(_kill, case=case, controllers=controllers)
+            attempt = functools.partial(kill_member, case=case, controllers=controllers)
             run = functools.partial(repeat, name=name, setup=setup, attempt=attempt, in_step=not controllers)
             yield Scenario(name, [name], run, batch=Batch(f"{prefix}restarts of leaders"), grouped=True)
 

@@ -118,7 +118,8 @@ class Workload:
     def new(cls, product: Product, namespace: str, ident: str, *options: str, tree: Path | None = None) -> Workload:
         """Generate the manifests. The caller may edit them before it applies them."""
         # Only a group that `new` knows to be new gets all defaults of its public plan.
-        target = f"--namespace={namespace}" if ident == PUBLIC_REDIS else "--offline"
+        is_online = ident == PUBLIC_REDIS or any(option.startswith("--namespace=") for option in options)
+        target = f"--namespace={namespace}" if is_online else "--offline"
         common = (f"--image={product.image(ident)}", f"--replicas={REPLICAS}", "--accept-license", target)
         return cls(product, namespace, list(parse(product.manifests(ident, *common, *options, tree=tree))))
 

@@ -79,7 +79,7 @@ def _partitions(run: Run) -> None:
         run.record(result)
 
 
-def _ordinary_web_servers(run: Run, name: str, **fields: object) -> Workload:
+def ordinary_web_servers(run: Run, name: str, **fields: object) -> Workload:
     """Start the program of the web servers without a Supervisor. It exits on SIGTERM, as most servers do."""
     workload = run.new(WEB["healthy"], f"--name={name}", "--replicas=2")
     workload.annotations.clear()
@@ -93,7 +93,7 @@ def _ordinary_web_servers(run: Run, name: str, **fields: object) -> Workload:
 def _shutdowns(run: Run, shutdown: GracefulShutdown) -> None:
     shop, worker = Shop.start(run), nodes.workers(run.product)[nodes.FAILING]
     controls = {"ordinary": {}, "ordinary-sleep": {"lifecycle": {"preStop": {"sleep": {"seconds": SLEEP_SECONDS}}}}}
-    shop.apps |= {name: _ordinary_web_servers(run, name, **fields) for name, fields in controls.items()}
+    shop.apps |= {name: ordinary_web_servers(run, name, **fields) for name, fields in controls.items()}
     failed = dict.fromkeys(("web", *controls), 0)
     for _ in range(run.options.repeats(SHUTDOWNS)):
         shutdown.prepare(worker)
