@@ -311,15 +311,18 @@ def test_leader_group_that_can_lose_data_gets_notes(
     group = pods(3, topology="leader", **manifest)
     assert list(findings(api, GroupSummary(frozenset(hooks)), pods=group, poddisruptionbudgets=budgets)) == expected
     result = api.run("status")
-    assert (result.exit_code, "nothing is wrong" in result.stdout) == (0, not expected)
+    assert (result.exit_code, "NoDataVolume" in result.stdout) == (
+        0,
+        manifest.keys().isdisjoint(("stateless", "data_claim")),
+    )
     assert ("PodDisruptionBudgets: not checked" in result.stdout) == (budgets == 403)
 
 
 @pytest.mark.parametrize(
     ("hooks", "manifest", "level", "advice"),
     [
-        ((), {"container": OWN_COMMAND}, "Checked", "nothing is wrong"),
-        (("health-check",), VOUCHED, "Checked", "nothing is wrong"),
+        ((), {"container": OWN_COMMAND}, "Checked", "only assumed to check replication"),
+        (("health-check",), VOUCHED, "Checked", "in sync: redis-0 and redis-1"),
         (("health-check",), {}, "Unknown", 'set habitat.sh/checks-replication: "true"'),
         (("suitability",), {}, "Unchecked", "Add a readiness probe with a command"),
         (("health-check",), VOUCHED | {"service": "mysql", "package": "core/mysql"}, "Broken", "LeaderPlanFails"),

@@ -85,9 +85,9 @@ class Protection:
 
     @property
     def is_known_to_replicate(self) -> bool:
-        """Whether its followers copy the leader. Any other readiness command may just keep idle followers unready."""
+        """Whether followers would copy the leader. Any other readiness command may keep idle followers unready."""
         is_database = self.plan.is_database and self.replication() is not ReplicationCheck.BROKEN
-        return self.elects_leader and (bool(self.vouched) or is_database or self.reads_replication_field)
+        return bool(self.vouched) or is_database or self.reads_replication_field
 
     @property
     def needs_volume(self) -> bool:
@@ -119,13 +119,12 @@ def read_protection(pod: Mapping[str, Any], injection: InjectionRecord) -> Prote
     has_data_volume = bool(mount) and not mount.get("readOnly") and not is_scratch
     words = [word for field in ("command", "args") for word in sequence(container, field) if isinstance(word, str)]
     origin, version = _origin_and_version(service, words, string(container, "image"))
-    probe = original_probe(pod, mapping(container, "readinessProbe"))
-    ready_command = " ".join(map(str, sequence(mapping(probe, "exec"), "command")))
+    readiness = _readiness(pod, container, injection, service)
     return Protection(
         elects_leader=labels.get(PREFIX + "topology") == "leader",
         stateless=annotations.get(PREFIX + "stateless") == "true",
-        readiness=_readiness(probe, injection, service),
-        reads_replication_field=any(field in ready_command for field in _REPLICATION_FIELDS),
+        readiness=readiness,
+        reads_replication_field=readiness is ReadinessSource.OWN_COMMAND and _reads_replication_field(container),
         vouched={"true": True, "false": False}.get(string(annotations, CHECKS_REPLICATION)),
         data_folder=folder,
         has_data_volume=has_data_volume,
@@ -141,12 +140,20 @@ def asks_supervisor(probe: Mapping[str, Any], service: str) -> bool:
     return string(mapping(probe, "httpGet"), "path").startswith(f"/services/{service}/")
 
 
-def _readiness(probe: Mapping[str, Any], injection: InjectionRecord, service: str) -> ReadinessSource:
+def _readiness(
+    pod: Mapping[str, Any], container: Mapping[str, Any], injection: InjectionRecord, service: str
+) -> ReadinessSource:
+    probe = mapping(container, "readinessProbe")
     if not probe:
         return ReadinessSource.NOTHING
-    if injection.has_created("readinessProbe") or asks_supervisor(probe, service):
+    if injection.has_created("readinessProbe") or asks_supervisor(original_probe(pod, probe), service):
         return ReadinessSource.HEALTH_HOOK
     return ReadinessSource.OWN_COMMAND if mapping(probe, "exec") else ReadinessSource.OWN_REQUEST
+
+
+def _reads_replication_field(container: Mapping[str, Any]) -> bool:
+    command = sequence(mapping(mapping(container, "readinessProbe"), "exec"), "command")
+    return any(field in str(word) for word in command for field in _REPLICATION_FIELDS)
 
 
 def _origin_and_version(service: str, words: list[str], image: str) -> tuple[str, str]:

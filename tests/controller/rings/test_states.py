@@ -126,6 +126,15 @@ def test_slow_pods_are_blamed_neither_on_their_node_nor_on_a_firewall(harness: H
         clock.now += 120
 
 
+@pytest.mark.parametrize(("slow_seconds", "is_lost"), [(0, True), (300, False)], ids=["node dies", "hang ends"])
+def test_failing_connections_after_a_long_hang_are_no_lost_node(harness, clock, slow_seconds, is_lost) -> None:
+    pods = [pod(n, has_leader_topology=False, ready=True, node="ab"[n > 3]) for n in range(1, 6)]
+    for error, seconds in (ProbeError.SLOW, slow_seconds), (ProbeError.SLOW, 10), (ProbeError.UNREACHABLE, 0):
+        health = observe(harness, SPLIT, pods=pods, failed=dict.fromkeys((4, 5), error))
+        clock.now += seconds
+    assert bool(health.lost_nodes) is is_lost
+
+
 @pytest.mark.parametrize(
     ("fields", "names_flags"),
     [({"ready": False}, False), ({"ready": False, "gateway_is_restricted": True}, True), ({}, True)],

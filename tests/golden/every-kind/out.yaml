@@ -21,7 +21,7 @@ spec:
         habitat.sh/service: postgresql
         habitat.sh/license: accept-no-persist
         habitat.sh/data-volume: data
-        habitat.sh/injected: '{"version":"0.1.0","container":"db","digest":"5905ceaa9ed65e9f","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/hab/svc/postgresql/data","/habitat"],"securityContext":["fsGroup","fsGroupChangePolicy"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","securityContext"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1675332324],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1034650304,1563110872],"startupProbe":[3204170519,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[3846790771],"volumeMounts":[1526684248,550353942],"securityContext":[841265288,1371960491],"labels":[1052860110,3650986170,1052860110,2511422538]}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"db","digest":"5905ceaa9ed65e9f","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/hab/svc/postgresql/data","/habitat"],"securityContext":["fsGroup","fsGroupChangePolicy"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","securityContext"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1675332324],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1034650304,1563110872],"startupProbe":[3204170519,4174605796],"livenessProbe":[3784901709,165595581],"lifecycle":[1063273896],"volumes":[3846790771],"volumeMounts":[1526684248,550353942],"securityContext":[841265288,1371960491],"labels":[1052860110,3650986170,1052860110,2511422538]}}'
     spec:
       containers:
         - name: db
@@ -99,7 +99,7 @@ spec:
               scheme: HTTP
             periodSeconds: 10
             timeoutSeconds: 5
-            failureThreshold: 3
+            failureThreshold: 30
           lifecycle:
             preStop:
               sleep:

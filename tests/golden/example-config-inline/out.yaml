@@ -29,7 +29,7 @@ spec:
           protected-mode = "no"
         # Accepts Chef's license for this pod.
         habitat.sh/license: accept-no-persist
-        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"a13413815e23f5ae","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_REDIS","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,1352963318,2187720727,2225209023,3354482086,2404219938],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3055923710,1563110872],"startupProbe":[2150150638,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[635154719,4031141910,1052860110,2511422538]}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"a13413815e23f5ae","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_REDIS","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,1352963318,2187720727,2225209023,3354482086,2404219938],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3055923710,1563110872],"startupProbe":[2150150638,4174605796],"livenessProbe":[3784901709,165595581],"lifecycle":[1063273896],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[635154719,4031141910,1052860110,2511422538]}}'
     spec:
       containers:
         - name: redis
@@ -127,7 +127,7 @@ spec:
               scheme: HTTP
             periodSeconds: 10
             timeoutSeconds: 5
-            failureThreshold: 3
+            failureThreshold: 30
           lifecycle:
             preStop:
               sleep:

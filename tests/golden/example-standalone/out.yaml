@@ -25,7 +25,7 @@ spec:
         habitat.sh/service: redis
         # Accepts Chef's license for this pod. Without it, the Supervisor exits.
         habitat.sh/license: accept-no-persist
-        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"ab6bb5dabeaa19a6","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,387109734,2225209023,1675332324],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3055923710,1563110872],"startupProbe":[2150150638,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[1052860110,4031141910,1052860110,2511422538]}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"ab6bb5dabeaa19a6","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,387109734,2225209023,1675332324],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3055923710,1563110872],"startupProbe":[2150150638,4174605796],"livenessProbe":[3784901709,165595581],"lifecycle":[1063273896],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[1052860110,4031141910,1052860110,2511422538]}}'
     spec:
       containers:
         - name: redis
@@ -117,7 +117,7 @@ spec:
               scheme: HTTP
             periodSeconds: 10
             timeoutSeconds: 5
-            failureThreshold: 3
+            failureThreshold: 30
           lifecycle:
             preStop:
               sleep:

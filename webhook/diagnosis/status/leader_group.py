@@ -66,7 +66,7 @@ class LeaderGroup:
             return None
         if record.phase is Phase.WAITING:
             now = self.facts.cluster.evidence.now
-            wait = describe_wait(self.name, record, self.active, self._reachable(health), now)
+            wait = describe_wait(self.name, record, self.pods, self._reachable(health), now)
             return replace(wait, advice=RingCode.CONTROLLER_BLOCKED.advice) if self._has_blocked_pod(health) else wait
         is_overdue = self._is_change_overdue(health)
         if record.phase is Phase.HELD:

@@ -84,7 +84,8 @@ def ring_pod(pod: Mapping[str, Any]) -> RingPod:
     injection = record.read(annotations)
     container = injection.container if injection else ""
     volumes = {v.get("name"): v for v in sequence(spec, "volumes")}
-    target = _find_by_name(containers_of(pod), container)
+    containers = containers_of(pod)
+    target = _find_by_name(containers, container)
     container_status = _container_status(status, container)
     running, started = _container_start(container_status)
     namespace = sys.intern(_text(metadata, "namespace"))
@@ -133,9 +134,9 @@ def ring_pod(pod: Mapping[str, Any]) -> RingPod:
         key=_key_use(target, annotations),
         service_binds=binds,
         cluster_domain=_cluster_domain(target) if binds else "",
-        selectable=selectable(labels, containers_of(pod)),
+        selectable=selectable(labels, containers),
         owner=owner,
-        gateway=_gateway(pod, injection, target, ring),
+        gateway=_gateway(metadata, spec, injection, target, ring),
         leader_label=LEADS if labels.get(LEADER_LABEL) == LEADS else "",
         has_stray_label=_text(labels, LEADER_LABEL) not in ("", LEADS),
         has_deletion_cost=DELETION_COST in annotations,
@@ -152,7 +153,7 @@ def ring_pod(pod: Mapping[str, Any]) -> RingPod:
         controller_picks_leader=labels.get(APPOINTMENT_LABEL) != "none",
         stateless=annotations.get(PREFIX + "stateless") == "true",
         keeps_data=protection is not None and protection.keeps_data,
-        replicates=protection is not None and protection.is_known_to_replicate,
+        replicates=has_leader_topology and protection is not None and protection.is_known_to_replicate,
         cluster_defect=_cluster_defect(pod, target, injection, protection) if injection and protection else "",
         data_volume=data_volume(spec, target, labels.get(SELECTOR, "")),
         unhealthy_after=_parse_int_label(labels.get(UNHEALTHY_AFTER_LABEL)),
@@ -222,27 +223,32 @@ def _waits_for_ring(volumes: Mapping[str, Any]) -> bool:
 
 
 def _key_use(container: Mapping[str, Any], annotations: Mapping[str, Any]) -> KeyUse:
-    reference = mapping(mapping(_find_by_name(sequence(container, "env"), RING_KEY[0]), "valueFrom"), "secretKeyRef")
+    variable = _find_by_name(sequence(container, "env"), RING_KEY[0])
+    reference = mapping(mapping(variable, "valueFrom"), "secretKeyRef")
     return KeyUse(
         secret=_bounded_name(reference.get("name")),
-        present=_has_ring_key(container),
+        present=bool(variable) or _has_ring_key(container),
         declined=annotations.get(PREFIX + "ring-key") == "none",
         entry=sys.intern(_bounded_name(reference.get("key")) or RING_KEY[1]),
     )
 
 
 def _gateway(
-    pod: Mapping[str, Any], injection: record.InjectionRecord | None, container: Mapping[str, Any], ring: Ring | None
+    metadata: Mapping[str, Any],
+    spec: Mapping[str, Any],
+    injection: record.InjectionRecord | None,
+    container: Mapping[str, Any],
+    ring: Ring | None,
 ) -> Gateway:
-    metadata, spec = mapping(pod, "metadata"), mapping(pod, "spec")
     token = _find_by_name(reversed(sequence(container, "env")), GATEWAY_TOKEN_VARIABLE)
     token_secret = mapping(mapping(token, "valueFrom"), "secretKeyRef").get("name")
+    flags = _flags(container)
     return Gateway(
         hostname=_hostname(metadata, spec),
         hostname_override=_bounded_name(spec.get("hostnameOverride")),
         port=_port("http_port", injection, container),
-        tls=any(str(word).startswith("--certs") for word in sequence(container, "args")),
-        is_restricted=any(str(word).partition("=")[0] in UNPROBED_FLAGS for word in sequence(container, "args")),
+        tls="--certs" in flags,
+        is_restricted=not flags.isdisjoint(UNPROBED_FLAGS),
         has_token=bool(token.get("value") or token.get("valueFrom")),
         managed_token=ring is not None and token_secret == ring.token_secret_in(_text(metadata, "namespace")),
     )
@@ -251,6 +257,8 @@ def _gateway(
 def _mounted_config(
     volumes: Mapping[str, Any], annotations: Mapping[str, Any], status: Mapping[str, Any]
 ) -> MountedConfig:
+    if CONFIG_VOLUME not in volumes and FILES_VOLUME not in volumes and CONFIG_GENERATION not in annotations:
+        return MountedConfig()
     config, by_rollout = mapping(volumes, CONFIG_VOLUME), CONFIG_COPY_VOLUME in volumes
     copier = _find_by_name(sequence(status, "initContainerStatuses"), COPIER)
     run = mapping(mapping(copier, "state"), "terminated")
@@ -382,9 +390,12 @@ def _parse_int_label(text: str | None) -> int | None:
 
 def _has_ring_key(container: Mapping[str, Any]) -> bool:
     """Return whether the Supervisor gets a ring key, either a managed one or the user's own."""
-    return any(variable.get("name") in OWN_KEY_VARIABLES for variable in sequence(container, "env")) or any(
-        str(word).partition("=")[0] in OWN_KEY_FLAGS for word in sequence(container, "args")
-    )
+    variables = {variable.get("name") for variable in sequence(container, "env")}
+    return not variables.isdisjoint(OWN_KEY_VARIABLES) or not _flags(container).isdisjoint(OWN_KEY_FLAGS)
+
+
+def _flags(container: Mapping[str, Any]) -> set[str]:
+    return {str(word).partition("=")[0] for word in sequence(container, "args")}
 
 
 def pod_owner(metadata: Mapping[str, Any]) -> Owner:

@@ -18,7 +18,7 @@ from webhook.rings.newcomers.applied import AppliedSummary
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.observation.links import BrokenLinks
 from webhook.rings.observation.supervisors import LiveSupervisor, by_group, members_of
-from webhook.rings.reporting.health_nodes import NodeHealth, slow_pods
+from webhook.rings.reporting.health_nodes import NodeHealth
 from webhook.rings.rounds.result import RoundResult
 
 JOINED_SECONDS = 10.0
@@ -153,8 +153,7 @@ def assess_health(
     links = BrokenLinks(members)
     reference, reported = min(reports, key=lambda pair: links.best_connected_first(pair[0]))
     alive = _live_members(reference, reported)
-    slow = slow_pods(result)  # They are too slow for gossip, too.
-    expected = (pod for pod in unexplained if pod.gossips and pod.uid not in slow)
+    expected = (pod for pod in unexplained if pod.gossips and pod.uid not in nodes.slow)
     missing = set(_missing_pods(alive, expected, members, unreachable, now))
     never_joined = _never_listed(missing, reported, result.supervisors)
     suspected = {s.member_id for s in result.supervisors if short_name(s.pod, ring.namespace) in lost_before}

@@ -31,6 +31,8 @@ EVICTION_SECONDS = 300
 _UNMARKED_SECONDS = MARK_SECONDS + 20.0
 """The node of a pod that is still Ready after this silence works."""
 
+_END_OF_HANG_SECONDS = 60.0
+
 _STARTUP_SECONDS = 30.0
 """A Supervisor that has never answered, although its container has just started, is on a node that works."""
 
@@ -48,6 +50,8 @@ class NodeHealth:
     """Since when the probes of each pod time out, by uid. It is -inf where the controller is known to be blocked."""
     answering: Collection[str] = ()
     """The uids of the pods whose Supervisor has identified itself."""
+    slow: Mapping[str, tuple[float, float]] = field(default_factory=dict)
+    """When each pod that counts as slow was first and last seen so, by uid."""
 
     def explains(self, pod: RingPod) -> bool:
         """Return whether the silence of a pod says nothing about its ring, or about NetworkPolicies."""
@@ -75,26 +79,36 @@ def assess_nodes(
     """Return the state of the nodes after a round. `was_blocked` says that the previous controller was blocked."""
     answering = {supervisor.pod.uid for supervisor in result.supervisors}
     reporting = {supervisor.pod.uid for supervisor in result.supervisors if supervisor.reported}
-    reporting |= slow_pods(result)
-    timeouts = {}
+    slow, timeouts = _slow_periods(result, before, now), {}
     for pod in pods:
         if result.unreachable.get(pod.uid) is ProbeError.UNREACHABLE and pod.uid not in reporting:
             timeouts[pod.uid] = _timing_out_since(pod, before, now, was_blocked=was_blocked)
     suspect_nodes = _suspect_nodes(pods, timeouts)
     if not suspect_nodes:
-        return NodeHealth(timeouts=timeouts, answering=answering)
+        return NodeHealth(timeouts=timeouts, answering=answering, slow=slow)
 
     overdue = {uid for uid, since in timeouts.items() if now - since >= _UNMARKED_SECONDS}
-    signs = _Signs(reporting, timeouts, overdue, *_opinions_of_members(result))
+    signs = _Signs(reporting | slow.keys(), timeouts, overdue, *_opinions_of_members(result))
     lost, hanging = _lost_and_hanging(suspect_nodes, signs, before)
     recent = timeouts.keys() - overdue
     stopped = frozenset(pod.uid for pod in pods if pod.uid in recent and pod.node not in lost)
-    return NodeHealth(lost, hanging, stopped, timeouts, answering)
+    return NodeHealth(lost, hanging, stopped, timeouts, answering, slow)
 
 
-def slow_pods(result: RoundResult) -> set[str]:
-    """Return the uids of the pods that accept connections, and do not respond in time."""
-    return {uid for uid, error in result.unreachable.items() if error is ProbeError.SLOW}
+def _slow_periods(result: RoundResult, before: NodeHealth, now: float) -> dict[str, tuple[float, float]]:
+    """Return the pods that accept connections, and do not respond in time.
+
+    A hang ends with failing connections, when the listen queue is full or the kubelet kills the container. So a pod
+    stays slow for a while, but not for longer than it has been, because a node can also die during a request.
+    """
+    periods = {}
+    for uid, error in result.unreachable.items():
+        first, last = before.slow.get(uid, (now, -math.inf))
+        if error is ProbeError.SLOW:
+            periods[uid] = first, now
+        elif now - last <= min(last - first, _END_OF_HANG_SECONDS):
+            periods[uid] = first, last
+    return periods
 
 
 def _timing_out_since(pod: RingPod, before: NodeHealth, now: float, *, was_blocked: bool) -> float:

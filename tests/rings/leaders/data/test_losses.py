@@ -114,7 +114,8 @@ def test_successor_below_a_known_position_of_its_leader_is_reported(position, st
 
 @pytest.mark.parametrize(("synchronous", "remembered"), [(False, 2), (True, 7)])
 def test_position_that_starts_again_with_an_asynchronous_leader_is_no_loss(synchronous: bool, remembered: int) -> None:
-    members = leading(position=Position(2, synchronous)), member(2, position=Position(1, synchronous)), member(3)
+    starting = leading(position=Position(2, synchronous), ready=False)  # test_rollbacks.py has a leader that serves.
+    members = starting, member(2, position=Position(1, synchronous)), member(3)
     assert decide(group(*members), state(min_position=7)).state.record.min_position == remembered
 
 

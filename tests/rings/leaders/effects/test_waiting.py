@@ -4,7 +4,7 @@ import pytest
 
 from testbed.rings.model.client import pod
 from testbed.rings.model.pods import NOW
-from tests.rings.leaders.groups import group, leading, member, state
+from tests.rings.leaders.groups import group, leading, member, on_claim, state
 from webhook.rings.leaders.effects.waiting import changing_since, describe_wait
 from webhook.rings.leaders.record import Followers, Obstacle
 from webhook.rings.leaders.timings import PLANNED_CHANGE
@@ -41,3 +41,10 @@ def test_force_is_not_advised_during_a_drain(obstacle, missing, seconds, advises
     record = state(obstacle=obstacle, changing_since=NOW - seconds).record
     wait = describe_wait("web.default", record, [pod(2), *missing], [pod(2)], NOW)
     assert ("--force" in wait.advice) == advises_force
+
+
+@pytest.mark.parametrize("replacement", [{"terminating_or_finished": True}, {"uid": "new"}], ids=["old pod", "new pod"])
+def test_force_is_not_advised_while_the_pod_of_the_leaders_claim_is_replaced(replacement):
+    record = state(1, claims=True, obstacle=Obstacle.NO_DATA, changing_since=NOW - 20).record
+    pods = [pod(1, **on_claim(1), **replacement), pod(2)]
+    assert "--force" not in describe_wait("web.default", record, pods, [p for p in pods if p.live], NOW).advice

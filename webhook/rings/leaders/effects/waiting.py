@@ -18,7 +18,7 @@ from webhook.rings.leaders.state import Notice
 
 _RESTORE_URL = f"{DOCS_URL}/runbook.md#restore-a-namespace-with-velero"
 _PLANNED_ADVICE = (
-    "The leader's pod was deleted, as in a drain or a rollout, and other pods are slow or starting. The group "
+    "The leader's pod was deleted, as in a drain or a rollout, and pods are slow or starting. The group "
     f"continues when they respond. If it still waits after {timings.PLANNED_CHANGE / 60:.0f} minutes, "
     "`habitat-webhook status` names a way out."
 )
@@ -46,9 +46,10 @@ def changing_since(group: Group, before: Record, after: Record) -> float:
 
 
 def describe_wait(
-    name: str, record: Record, pods: Sequence[RingPod], reachable: Sequence[RingPod], now: float
+    name: str, record: Record, all_pods: Sequence[RingPod], reachable: Sequence[RingPod], now: float
 ) -> Finding:
     """Return the finding about a group in the phase Waiting. `reachable` are those of its pods that could lead."""
+    pods = [pod for pod in all_pods if not pod.terminating_or_finished]
     affected = tuple(full_name(pod) for pod in pods)
     if record.obstacle is Obstacle.DATA_ELSEWHERE and record.moved_from and pods:
         return _describe_edit(
@@ -73,7 +74,7 @@ def describe_wait(
         return Finding(kind, f"{message}. {serving.name} still leads", affected)
     if not reachable:
         return Finding(kind, message, affected)
-    if _may_be_planned(record, pods, reachable, now):
+    if _may_be_planned(record, all_pods, reachable, now):
         return Finding(kind, message, affected, advice=_PLANNED_ADVICE)
     newest_first = [copy.claim or copy.uid for copy in (*record.in_sync, *record.behind)]
 
@@ -87,11 +88,13 @@ def describe_wait(
 
 
 def _may_be_planned(record: Record, pods: Sequence[RingPod], reachable: Sequence[RingPod], now: float) -> bool:
-    """Return whether the leader's pod was just deleted, and the missing members are probably slow or starting."""
+    """Return whether the leader's pod was just deleted, and is being replaced, or other members are slow or starting."""
     staying = {pod.uid for pod in pods if not pod.terminating_or_finished}
-    was_deleted = record.leader is not None and record.leader.uid not in staying
-    is_expected = bool(staying - {pod.uid for pod in reachable}) and not any(map(status.is_on_lost_node, pods))
-    return was_deleted and is_expected and now - record.changing_since < timings.PLANNED_CHANGE
+    if record.leader is None or record.leader.uid in staying or any(map(status.is_on_lost_node, pods)):
+        return False
+    is_replaced = bool(record.leader.claim) and record.leader.claim in map(status.claim_of, pods)
+    is_expected = is_replaced or bool(staying - {pod.uid for pod in reachable})
+    return is_expected and now - record.changing_since < timings.PLANNED_CHANGE
 
 
 def _advice_for_restore(record: Record, pod: RingPod) -> str:
