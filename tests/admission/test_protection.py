@@ -133,12 +133,12 @@ REDIS_COMMAND = {"readinessProbe": {"exec": {"command": ["sh", "-c", find_plan("
         (COMMAND, {}, False),
         ({}, VOUCHED, True),
         (REDIS_COMMAND, {}, True),
-        ({}, {"service": "redis", "package": "core/redis"}, True),
-        ({}, {"service": "mysql", "package": "core/mysql"}, False),
+        (REDIS_COMMAND, {"checks-replication": "false"}, False),
+        (COMMAND, {"service": "redis", "package": "core/redis"}, False),
     ],
-    ids=["guess", "declared", "Redis from new, in any image", "public Redis", "broken plan"],
+    ids=["guess", "declared", "Redis from new, in any image", "denied", "only the leader may be Ready"],
 )
-def test_group_is_known_to_replicate_only_by_a_declaration_or_its_plan(container, annotations, replicates):
+def test_group_is_known_to_replicate_only_by_a_declaration_or_our_command(container, annotations, replicates):
     assert ring_pod(pod(container, LEADER | annotations)).replicates is replicates
 
 

@@ -86,8 +86,7 @@ class Protection:
     @property
     def is_known_to_replicate(self) -> bool:
         """Whether followers would copy the leader. Any other readiness command may keep idle followers unready."""
-        is_database = self.plan.is_database and self.replication() is not ReplicationCheck.BROKEN
-        return bool(self.vouched) or is_database or self.reads_replication_field
+        return self.reads_replication_field if self.vouched is None else self.vouched
 
     @property
     def needs_volume(self) -> bool:

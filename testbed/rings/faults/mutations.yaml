@@ -94,7 +94,11 @@
 - function: evidence.readiness.has_passive_followers
   old: timings.EMPTY_COPY
   new: timings.EMPTY_COPY / 2
-  survives: It matters only before the first follower is Ready, when no history has a fault. A unit test covers it.
+  survives: It matters only before the first follower is Ready, when only declared groups have a fault. A unit test covers it.
+- function: data.in_sync.is_known_to_replicate
+  old: record.has_positions or record.synchronous or any((member.pod.replicates for member in group.members))
+  new: 'False'
+  seed: 71
 - function: data.in_sync._with_kind_of_followers
   old: has_passive_followers(group, leader)
   new: 'True'

@@ -103,6 +103,7 @@ def test_workload_whose_pods_keep_being_deleted_is_reported_until_one_is_ready(m
     pod = replace_pods(harness, monkeypatch, [330])
     assert (len(scrape(harness, "group_not_serving")), is_in_status(harness, pod)) == (1, True)
     assert [event.reason for event in harness.service_events()] == ["NotServing"]
+    assert not is_in_status(harness, replace(pod, created=NOW + 86400)), "no controller has renewed the stored time"
     replace_pods(harness, monkeypatch, [360], ready=True)
     assert not harness.api.annotation(RING, service.UNREADY_SINCE)
 
@@ -110,7 +111,9 @@ def test_workload_whose_pods_keep_being_deleted_is_reported_until_one_is_ready(m
 def test_workload_that_was_scaled_to_0_starts_anew(monkeypatch):
     harness = Harness()
     harness.api.add_service(RING)
-    replace_pods(harness, monkeypatch, [0, 30, 600])
+    replace_pods(harness, monkeypatch, [0, 30])
+    replace_pods(harness, monkeypatch, range(120, 600, 30), terminating_or_finished=True)
+    replace_pods(harness, monkeypatch, [600])
     assert scrape(harness) == {}
 
 

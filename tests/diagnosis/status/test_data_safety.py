@@ -98,3 +98,23 @@ def test_liveness_probe_of_an_earlier_release_is_noted_only_in_a_pod_with_data(m
     monkeypatch.setattr(probes, "may_have_data", lambda *_: False)
     assert list(notes()) == ["ShortLivenessProbe"]
     assert notes(STANDALONE | {"service": "web"}, spec={}) == {}
+
+
+LOGS = {"spec": CLAIM, "volumeMounts": [{"name": "data", "mountPath": "/logs"}]}
+RABBITMQ = {"service": "rabbitmq", "package": "core/rabbitmq", "data_volume": "data"}
+
+
+@pytest.mark.parametrize(
+    ("options", "fields", "needs_backup"),
+    [
+        ({}, {}, False),
+        (STANDALONE | {"data_volume": "data"}, {}, False),
+        (STANDALONE, LOGS, True),
+        ({"checks_replication": None}, {}, True),
+        (STANDALONE | RABBITMQ, {}, True),
+    ],
+    ids=["checked group", "volume", "volume for logs", "unchecked group", "data in var"],
+)
+def test_rollout_is_advised_without_a_backup_only_if_it_keeps_the_data(monkeypatch, options, fields, needs_backup):
+    monkeypatch.setattr(probes, "may_have_data", lambda *_: False)
+    assert ("Back up the data" in notes(options, **fields)["ShortLivenessProbe"]) is needs_backup

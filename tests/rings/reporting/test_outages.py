@@ -68,6 +68,12 @@ OUTAGES = {
     "no node fits": (None, [PENDING], 300, "NoReadyPod"),
     "a first start": (None, [STARTING], 300, "NoReadyPod"),
     "the only pod is replaced": (None, [FAILED | TERMINATING, STARTING], 300, "NoReadyPod"),
+    "a scale-up during a long drain": (
+        None,
+        [FAILED | TERMINATING | {"unready_since": NOW - 400}, STARTING],
+        300,
+        "NoReadyPod",
+    ),
     "a first start of a leader group": (NO_RECORD, [STARTING | LEADS, STARTING], 300, "NoReadyPod"),
     "a power failure": (REPLICAS, [RESTARTED | LEADS, RESTARTED], 40, "NoReadyPod"),
     "all members are replaced": (REPLICAS, [STARTING, PENDING], 60, "NoReadyPod"),

@@ -409,8 +409,8 @@ class RingCode(FindingKind, Enum):
             "and followers that are slow at their first start count as passive, so one without the data can lead."
         ),
         (
-            'If a follower is Ready only when it has the data, set habitat.sh/checks-replication: "true". '
-            f"{_IF_STATELESS} See {_REPLICATION}"
+            'If a follower is Ready only when it has the data, set habitat.sh/checks-replication: "true" on the '
+            f"running pods, and then on the pod template. {_IF_STATELESS} See {_REPLICATION}"
         ),
         Trait.STATUS_ONLY,
     )

@@ -214,7 +214,7 @@ class Plan(_Table, frozen=True, kw_only=True):
     remedy: str = ""
     """How to get a working service despite the defect, as sentences."""
     replication_field: str = ""
-    """A word of `leader.ready_command` in every release. It identifies a group whose image does not name its origin."""
+    """A word of `leader.ready_command` in every release. It identifies a group from `new`, whatever its image."""
     needs_empty_volume: bool = False
     """Whether the service refuses to initialize a data folder that has the lost+found of a new file system."""
     password_settings: Sequence[str] = ()

@@ -49,10 +49,10 @@ class UnreadyTimes:
         for key, members in by_workload.items():
             if any(pod.ready for pod in members):
                 waits.pop(key, None)
-            else:
+            elif key in waits or not all(pod.terminating_or_finished for pod in members):
                 ring = self._services.context.index.ring_of(members[0])
-                earlier = waits[key].since if key in waits else self._stored(ring).get(key, now)
-                waits[key] = _Wait(max(earlier, *(unready.last_ready(pod) or 0.0 for pod in members)), now, ring)
+                earlier = waits[key].since if key in waits else self._stored(ring, now).get(key, now)
+                waits[key] = _Wait(unready.unready_since(earlier, members), now, ring)
         before, self._waits, self._texts = self._texts, waits, _long_waits(waits, now)
         rings = self._services.rings() if before is None else before.keys() | self._texts.keys()
         self._enqueue({ring for ring in rings if self._texts.get(ring, "") != self._annotation(ring)})
@@ -60,9 +60,9 @@ class UnreadyTimes:
     def _annotation(self, ring: Ring) -> str:
         return self._services.annotation(ring, service.UNREADY_SINCE)
 
-    def _stored(self, ring: Ring) -> Mapping[str, float]:
+    def _stored(self, ring: Ring, now: float) -> Mapping[str, float]:
         """Return what the previous controller has stored. Later, the annotation only repeats this one's times."""
-        return unready.from_text(self._annotation(ring)) if self._texts is None else {}
+        return unready.from_text(self._annotation(ring), now) if self._texts is None else {}
 
     def reconcile(self, run: Reconciliation) -> None:
         texts = self._texts
@@ -80,4 +80,4 @@ def _long_waits(waits: Mapping[str, _Wait], now: float) -> dict[Ring, str]:
     for key, wait in waits.items():
         if now - wait.since >= FIRST_START_SECONDS and not wait.ring.is_placeholder:
             times[wait.ring][key] = wait.since
-    return {ring: unready.to_text(of_ring) for ring, of_ring in times.items()}
+    return {ring: unready.to_text(of_ring, now) for ring, of_ring in times.items()}

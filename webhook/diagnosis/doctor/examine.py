@@ -21,9 +21,9 @@ from webhook.common.runtime.build import is_same_build, version_text
 from webhook.common.text import closest_match, join_names, quote_value
 from webhook.controller.detection.slipped_through import has_slipped_through, is_live, requests_injection
 from webhook.diagnosis.check.dry_run import DryRunResult
-from webhook.diagnosis.doctor.erased_files import may_bypass_volume, restart_erases_files
 from webhook.diagnosis.doctor.moved_groups import would_move
 from webhook.diagnosis.doctor.policy_preview import PolicyPreview, find_problems, is_unknown_to
+from webhook.diagnosis.erased_files import may_bypass_volume, restart_erases_files
 from webhook.diagnosis.explain.entries import WebhookEntry
 from webhook.diagnosis.explain.explanation import (
     Explanation,

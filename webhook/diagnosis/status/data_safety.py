@@ -9,7 +9,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
-from webhook.admission.protection import Protection, ReadinessSource
+from webhook.admission.protection import Protection, ReadinessSource, ReplicationCheck
 from webhook.common.findings.links import DOCS_URL
 from webhook.common.findings.model import Finding
 from webhook.common.findings.ring_codes import RingCode
@@ -21,6 +21,11 @@ from webhook.rings.core.pods import RingPod, full_name
 from webhook.rings.gossip.reported import SUITABILITY_HOOK
 from webhook.rings.leaders.record import Followers, Record
 from webhook.rings.reporting.service_state import GroupSummary
+
+_DELAYS = {
+    "restart-delay": f'{PREFIX}restart-delay: "10" (a Supervisor before 1.6.491 exits with it, so update that first)',
+    "shutdown-timeout": f'{PREFIX}shutdown-timeout: "60"',
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,11 +76,15 @@ def _check_liveness_probe(group: DataGroup, pod: RingPod, guards: Safeguards) ->
         pod.keeps_data or pod.has_leader_topology or guards.protection.plan.cluster
     ):
         message = f"the injected liveness probe restarts {group.name} if it lacks CPU time for a minute or less"
-        yield RingCode.SHORT_LIVENESS_PROBE, message, _replace_pods(pod, guards)
+        yield RingCode.SHORT_LIVENESS_PROBE, message, _replace_pods(group, pod, guards)
 
 
 def _check_restart_script(group: DataGroup, pod: RingPod, guards: Safeguards) -> Iterator[_Hazard]:
-    advice = f"Edit the container: {guards.script_obstacle}." if guards.script_obstacle else _replace_pods(pod, guards)
+    advice = (
+        f"Edit the container: {guards.script_obstacle}."
+        if guards.script_obstacle
+        else _replace_pods(group, pod, guards)
+    )
     if guards.keeps_saved_state:
         loss = "the data that the leader had not saved"
         yield (
@@ -88,13 +97,17 @@ def _check_restart_script(group: DataGroup, pod: RingPod, guards: Safeguards) ->
         yield RingCode.NO_RESTART_SCRIPT, message, advice
 
 
-def _replace_pods(pod: RingPod, guards: Safeguards) -> str:
-    protection = guards.protection
-    if protection.plan.defect and not protection.has_own_hooks and protection.elects_leader:
-        return f"Back up the data, because the package does not survive a rollout. Then {pod.workload.restart_advice}"
-    if protection.elects_leader or guards.has_persistent_volume:
-        return f"While all members are Ready, {pod.workload.restart_advice}"
-    return f"Save the data, because a new pod starts without it. Then {pod.workload.restart_advice}"
+def _replace_pods(group: DataGroup, pod: RingPod, guards: Safeguards) -> str:
+    """Return how to replace a pod. Only a rollout that is known to keep the data is advised without a backup."""
+    protection, rollout = guards.protection, pod.workload.restart_advice
+    if protection.elects_leader and group.record.followers is Followers.PASSIVE:
+        return "Save any data of the leader. Then delete the pods one at a time, the leader last."
+    keeps_data = protection.has_persistent_data and not (guards.clustering.lost_folder or guards.may_bypass_volume)
+    if protection.elects_leader and len(group.pods) > 1:
+        keeps_data = protection.replication() is ReplicationCheck.CHECKED and not guards.may_bypass_volume
+    if keeps_data and not guards.clustering.defect:
+        return f"While all members are Ready, {rollout}"
+    return f"Back up the data, because a rollout can lose it. Then {rollout}"
 
 
 def _check_declaration(group: DataGroup, pod: RingPod, guards: Safeguards) -> Iterator[_Hazard]:
@@ -143,8 +156,8 @@ def _check_asynchronous(group: DataGroup, _pod: RingPod, guards: Safeguards) -> 
     if guards.missing_delays:
         options = join_names([PREFIX + option for option in guards.missing_delays])
         message = f"without {options}, the leader of {group.name} can restart with older data, which the others copy"
-        link = f"{DOCS_URL}/leader-packages.md#use-your-own-package"
-        yield RingCode.UNSAFE_FAILOVER, message, f"Annotate the pod template as `habitat-webhook new` does: {link}"
+        settings = join_names([_DELAYS[option] for option in guards.missing_delays])
+        yield RingCode.UNSAFE_FAILOVER, message, f"On the pod template, set {settings}."
 
 
 _CHECKS = (_check_volume, _check_liveness_probe)

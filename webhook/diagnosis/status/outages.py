@@ -27,7 +27,7 @@ def visible_outages(
     """Yield the outages, except those of leader groups whose leader may serve in a namespace that was not read."""
     by_ring = {service.ring_of(raw): raw for raw in services}
     members = [replace(pod, ring=None) if scope.names_unshared_ring(pod) else pod for pod in pods]
-    unready_since = cache(lambda ring: read_unready_since(by_ring.get(ring)))
+    unready_since = cache(lambda ring: read_unready_since(by_ring.get(ring), now))
     for outage in find_outages(
         members,
         lambda ring: read_records(by_ring.get(ring)),

@@ -26,9 +26,9 @@ def read_records(ring_service: RingService | None) -> dict[str, record.Record]:
     return record.from_text(service.annotation(ring_service, service.LEADER_RECORDS)) if ring_service else {}
 
 
-def read_unready_since(ring_service: RingService | None) -> dict[str, float]:
+def read_unready_since(ring_service: RingService | None, now: float) -> dict[str, float]:
     """Return since when the controller has seen no Ready pod in some workloads of a ring."""
-    return unready.from_text(service.annotation(ring_service, service.UNREADY_SINCE)) if ring_service else {}
+    return unready.from_text(service.annotation(ring_service, service.UNREADY_SINCE), now) if ring_service else {}
 
 
 def read_health(ring_service: RingService | None) -> RingHealth | None:

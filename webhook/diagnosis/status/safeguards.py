@@ -13,6 +13,7 @@ from webhook.admission.protection import Protection, asks_supervisor, read_prote
 from webhook.common.names.keys import LAUNCH_SCRIPT
 from webhook.common.objects.raw import annotations_of, containers_of, mapping, sequence, string
 from webhook.common.objects.volumes import has_persistent_mount
+from webhook.diagnosis.erased_files import may_bypass_volume
 from webhook.diagnosis.status.image import ImageAdvice, read_image_advice
 from webhook.diagnosis.variables import ConfigVariables
 from webhook.inject import config_script, eviction, launch_script, record, saved_state, shutdown
@@ -89,6 +90,9 @@ class Safeguards:
     has_persistent_volume: bool = False
     """Whether it can write to any volume that outlives it."""
 
+    may_bypass_volume: bool = False
+    """Whether version 0.6.0 may have made it write past its volume."""
+
     loses_applied_in_restart: bool = False
     """Whether it waits for its ring, and has no place to keep the applied configuration for its next container."""
 
@@ -149,6 +153,7 @@ def read_safeguards(pod: Mapping[str, Any], ring_pod: RingPod) -> Safeguards | N
         has_short_liveness_probe=_has_short_liveness_probe(container, injection),
         missing_delays=tuple(name for name in _LEADER_DELAYS if not _has_flag(words, name)),
         has_persistent_volume=has_persistent_mount(pod, container),
+        may_bypass_volume=may_bypass_volume(pod),
         loses_applied_in_restart=ring_pod.waits_for_ring and not keeps_files,
         is_pending=mapping(pod, "status").get("phase") == "Pending",
         is_exposed_to_karpenter=not protection.elects_leader and eviction.is_exposed_to_karpenter(pod, injection),

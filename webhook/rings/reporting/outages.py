@@ -93,10 +93,15 @@ def find_outages(
         if first.has_leader_topology and first.ring:
             record = records_of(first.ring).get(first.service_group, record)
             summary = services_of(first.ring).get(first.service_group, summary)
-        replaced = [] if any(pod.ready for pod in members) else replaced_pods(members, finished)
+        active = sorted(filter(_is_wanted, members), key=lambda pod: pod.name)
+        is_down = bool(active) and not any(pod.ready for pod in members)
+        replaced = replaced_pods(active, finished) if is_down else []
         outage = _find_outage(members, record, summary, now)
-        if outage is None and not record.in_sync:  # The record of a group that has served has such a time itself.
-            outage = _find_outage_across_pods(members, replaced, remembered(first), now)
+        # Pods can be replaced before any has used up its time. A group that has served has `changing_since` for that.
+        if outage is None and is_down and not record.in_sync:
+            began = min(remembered(first), *(pod.created for pod in (*active, *replaced)))
+            if now >= unready_since(began, (*members, *replaced)) + FIRST_START_SECONDS:
+                outage = Outage(Symptom.NO_READY_POD, active)
         if outage:
             yield replace(outage, replaced=replaced)
 
@@ -138,17 +143,6 @@ def _find_outage(members: Sequence[RingPod], record: Record, summary: GroupSumma
             active.sort(key=lambda pod: (not pod.leader_label, not pod.running_since, pod.name))
             return Outage(symptom, active, record.synchronous)
     return None
-
-
-def _find_outage_across_pods(
-    members: Sequence[RingPod], replaced: Sequence[RingPod], remembered: float, now: float
-) -> Outage | None:
-    """Return the outage of a group whose pods are replaced before any of them has used up its time."""
-    active = sorted(filter(_is_wanted, members), key=lambda pod: pod.name)
-    if not active or any(pod.ready for pod in members):
-        return None
-    is_overdue = now >= unready_since([*members, *replaced], remembered) + FIRST_START_SECONDS
-    return Outage(Symptom.NO_READY_POD, active) if is_overdue else None
 
 
 def needs_leader(pods: Sequence[RingPod], record: Record) -> bool:

@@ -6,7 +6,6 @@ trace, so the controller also remembers the time, and stores it on the ring's Se
 
 from __future__ import annotations
 
-import math
 from collections.abc import Iterable, Mapping, Sequence
 
 import orjson
@@ -16,6 +15,9 @@ from webhook.rings.core.service import UNREADY_SINCE_LENGTH
 
 PAUSE_SECONDS = 60.0
 """A workload that has had no pod for longer starts anew, as after it was scaled to zero."""
+
+_RENEWAL_SECONDS = 600
+"""The stored times expire after twice this, because no controller may be left to remove them."""
 
 
 def workload_key(pod: RingPod) -> str:
@@ -43,27 +45,31 @@ def replaced_pods(present: Sequence[RingPod], finished: Iterable[RingPod]) -> li
     return replaced
 
 
-def unready_since(pods: Sequence[RingPod], remembered: float = math.inf) -> float:
-    """Return since when none of these present and replaced pods has been Ready."""
-    began = min(remembered, *(pod.created for pod in pods))
-    return max(began, *(last_ready(pod) or began for pod in pods))
+def unready_since(began: float, pods: Iterable[RingPod]) -> float:
+    """Return the beginning of a wait, or the later time at which one of these pods was last Ready."""
+    return max([began, *filter(None, map(last_ready, pods))])
 
 
-def to_text(times: Mapping[str, float]) -> str:
-    """Return JSON of at most UNREADY_SINCE_LENGTH characters, or "". If not all workloads fit, the first ones do."""
-    stored, length = {}, 1
+def to_text(times: Mapping[str, float], now: float) -> str:
+    """Return JSON of at most UNREADY_SINCE_LENGTH characters. If not all workloads fit, the first ones do."""
+    workloads: dict[str, int] = {}
+    stored = {"expires": (int(now) // _RENEWAL_SECONDS + 2) * _RENEWAL_SECONDS, "workloads": workloads}
+    length = len(orjson.dumps(stored))
     for key, since in sorted(times.items()):
-        length += len(orjson.dumps({key: int(since)})) - 1
+        length += len(orjson.dumps({key: int(since)}))
         if length > UNREADY_SINCE_LENGTH:
             break
-        stored[key] = int(since)
-    return orjson.dumps(stored).decode() if stored else ""
+        workloads[key] = int(since)
+    return orjson.dumps(stored).decode()
 
 
-def from_text(text: str) -> dict[str, float]:
+def from_text(text: str, now: float) -> dict[str, float]:
     """Parse the JSON, and omit anything that the controller would not write. Anyone may change a Service."""
     try:
         stored = orjson.loads(text) if 0 < len(text) <= UNREADY_SINCE_LENGTH else None
     except ValueError:
         return {}
-    return {key: since for key, since in stored.items() if isinstance(since, int)} if isinstance(stored, dict) else {}
+    match stored:
+        case {"expires": int(expires), "workloads": dict(workloads)} if now < expires:
+            return {key: since for key, since in workloads.items() if isinstance(since, int)}
+    return {}

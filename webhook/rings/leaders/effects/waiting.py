@@ -88,7 +88,7 @@ def describe_wait(
 
 
 def _may_be_planned(record: Record, pods: Sequence[RingPod], reachable: Sequence[RingPod], now: float) -> bool:
-    """Return whether the leader's pod was just deleted, and is being replaced, or other members are slow or starting."""
+    """Return whether the leader's pod was just deleted, and its replacement or other members are starting."""
     staying = {pod.uid for pod in pods if not pod.terminating_or_finished}
     if record.leader is None or record.leader.uid in staying or any(map(status.is_on_lost_node, pods)):
         return False
