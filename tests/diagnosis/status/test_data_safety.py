@@ -59,7 +59,7 @@ HAZARDS = {
         "ReplicationNotDeclared",
         "any of them may lead",
     ),
-    "no appointment": ({"leader_appointment": "none"}, {}, "UnsafeFailover", "Remove habitat.sh/leader-appointment"),
+    "no appointment": ({"leader_appointment": "none"}, {}, "UnsafeFailover", "remove habitat.sh/leader-appointment"),
     "an external ring": ({"peer": "10.0.0.9"}, {}, "UnsafeFailover", "at random"),
     "Redis needs no follower": ({}, {"summary": GroupSummary()}, "UnsafeFailover", "min-slaves-to-write = 1"),
     "asynchronous PostgreSQL": (POSTGRESQL, OUR_HOOKS, "UnsafeFailover", "synchronous = true"),

@@ -22,6 +22,7 @@ from webhook.rings.gossip.reported import SUITABILITY_HOOK
 from webhook.rings.leaders.record import Followers, Record
 from webhook.rings.reporting.service_state import GroupSummary
 
+_BACK_UP = "Back up the data, because a rollout can lose it. Then"
 _DELAYS = {
     "restart-delay": f'{PREFIX}restart-delay: "10" (a Supervisor before 1.6.491 exits with it, so update that first)',
     "shutdown-timeout": f'{PREFIX}shutdown-timeout: "60"',
@@ -72,42 +73,41 @@ def _check_volume(group: DataGroup, pod: RingPod, guards: Safeguards) -> Iterato
 
 
 def _check_liveness_probe(group: DataGroup, pod: RingPod, guards: Safeguards) -> Iterator[_Hazard]:
-    if guards.has_short_liveness_probe and (
-        pod.keeps_data or pod.has_leader_topology or guards.protection.plan.cluster
-    ):
+    has_data = pod.keeps_data or pod.has_leader_topology or guards.protection.plan.cluster
+    if has_data and guards.has_short_liveness_probe:
         message = f"the injected liveness probe restarts {group.name} if it lacks CPU time for a minute or less"
         yield RingCode.SHORT_LIVENESS_PROBE, message, _replace_pods(group, pod, guards)
 
 
 def _check_restart_script(group: DataGroup, pod: RingPod, guards: Safeguards) -> Iterator[_Hazard]:
-    advice = (
-        f"Edit the container: {guards.script_obstacle}."
-        if guards.script_obstacle
-        else _replace_pods(group, pod, guards)
-    )
+    advice = _replace_pods(group, pod, guards)
+    if guards.script_obstacle:
+        edit = "Edit" if _survives_rollout(group, guards) else f"{_BACK_UP} edit"
+        advice = f"{edit} the container: {guards.script_obstacle}."
     if guards.keeps_saved_state:
         loss = "the data that the leader had not saved"
-        yield (
-            RingCode.LEADER_MAY_RESUME,
-            f"if the container of its leader restarts, {group.name} can lose {loss}",
-            advice,
-        )
+        message = f"if the container of its leader restarts, {group.name} can lose {loss}"
+        yield RingCode.LEADER_MAY_RESUME, message, advice
     elif guards.lacks_restart_script and len(group.pods) > 1:
         message = f"if a container restarts while the controller is down, {group.name} can lose data"
         yield RingCode.NO_RESTART_SCRIPT, message, advice
 
 
 def _replace_pods(group: DataGroup, pod: RingPod, guards: Safeguards) -> str:
-    """Return how to replace a pod. Only a rollout that is known to keep the data is advised without a backup."""
-    protection, rollout = guards.protection, pod.workload.restart_advice
-    if protection.elects_leader and group.record.followers is Followers.PASSIVE:
+    if guards.protection.elects_leader and group.record.followers is Followers.PASSIVE:
         return "Save any data of the leader. Then delete the pods one at a time, the leader last."
-    keeps_data = protection.has_persistent_data and not (guards.clustering.lost_folder or guards.may_bypass_volume)
+    condition = "While all members are Ready," if _survives_rollout(group, guards) else _BACK_UP
+    return f"{condition} {pod.workload.restart_advice}"
+
+
+def _survives_rollout(group: DataGroup, guards: Safeguards) -> bool:
+    """Return whether a rollout is known to keep the data."""
+    protection = guards.protection
+    if guards.may_bypass_volume or guards.clustering.defect:
+        return False
     if protection.elects_leader and len(group.pods) > 1:
-        keeps_data = protection.replication() is ReplicationCheck.CHECKED and not guards.may_bypass_volume
-    if keeps_data and not guards.clustering.defect:
-        return f"While all members are Ready, {rollout}"
-    return f"Back up the data, because a rollout can lose it. Then {rollout}"
+        return protection.replication() is ReplicationCheck.CHECKED
+    return protection.has_persistent_data and not guards.clustering.lost_folder
 
 
 def _check_declaration(group: DataGroup, pod: RingPod, guards: Safeguards) -> Iterator[_Hazard]:
@@ -127,7 +127,7 @@ def _is_only_guessed(protection: Protection) -> bool:
 def _check_appointment(group: DataGroup, pod: RingPod, _guards: Safeguards) -> Iterator[_Hazard]:
     message = f"the Supervisors of {group.name} elect each leader at random, even one without the data"
     if not pod.controller_picks_leader:
-        yield RingCode.UNSAFE_FAILOVER, message, f"Remove {PREFIX}leader-appointment, so that the controller chooses."
+        yield RingCode.UNSAFE_FAILOVER, message, f"{_BACK_UP} remove {PREFIX}leader-appointment."
     elif pod.ring is None and not pod.ring_label:
         link = f"{DOCS_URL}/move-one-service-at-a-time.md"
         yield RingCode.UNSAFE_FAILOVER, message, f"Copy the data to a group in a ring of the controller: {link}"
