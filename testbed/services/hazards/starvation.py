@@ -36,6 +36,13 @@ _DATABASES = {
     "postgresql": Setup(POSTGRESQL, volumes=True),
 }
 _GATEWAYS = {"open": "none", "closed": "managed"}
+_RESTRICTED = {
+    "runAsNonRoot": True,
+    "runAsUser": 42,
+    "allowPrivilegeEscalation": False,
+    "capabilities": {"drop": ["ALL"]},
+    "seccompProfile": {"type": "RuntimeDefault"},
+}
 
 Fault = Callable[[], contextlib.AbstractContextManager[object]]
 
@@ -101,7 +108,7 @@ def _throttled(pods: Sequence[Pod]) -> Iterator[None]:
 
 def _starved(run: Run, setup: Setup, gateway: str) -> None:
     """Throttle all containers of a group, and two ordinary web servers as the control."""
-    group, ordinary = _start(run, setup, gateway), ordinary_web_servers(run, "ordinary")
+    group, ordinary = _start(run, setup, gateway), ordinary_web_servers(run, "ordinary", securityContext=_RESTRICTED)
     _endure(run, group, lambda: _throttled([*group.pods(), *ordinary.pods()]))
     control = Result(f"{run.scenario.name}/ordinary", judged=False)
     control.note = f"{sum(pod.restarts for pod in ordinary.pods())} restarts"
