@@ -20,6 +20,8 @@ HAB = ["hab", "sup", "run", "core/redis"]
         (PORT | {"gateway_auth": "managed"}, {}, Shell("/bin/sh", Evidence.PROBE)),
         (PORT | {"files_secret": "f"}, {}, Shell("/bin/sh", Evidence.COPIER)),
         (PORT | {"config_from_env": "a=POD_IP"}, {}, Shell("/bin/sh", Evidence.CONFIG_FROM_ENV)),
+        (PORT, {"args": ["--config-from=/etc/service-hooks"]}, Shell("/bin/sh", Evidence.HOOKS)),
+        (PORT, {"args": ["--config-from=/etc/other"]}, Shell("/bin/sh", Evidence.ENTRYPOINT)),
         (PORT, {"command": ["/init.sh"]}, Shell("/bin/sh", Evidence.COMMAND)),
         (PORT, {"livenessProbe": {"exec": {"command": ["/bin/bash", "-c", ":"]}}}, Shell("/bin/bash", Evidence.PROBE)),
         (CUSTOM, {"command": ["/bin/bash", "-c", '/init.sh "$@"', "-"]}, Shell("/bin/bash", Evidence.COMMAND)),
@@ -29,21 +31,3 @@ HAB = ["hab", "sup", "run", "core/redis"]
 def test_shell_is_the_same_for_a_pod_and_for_its_injection(options, container, shell):
     pod = a_pod(with_redis(**options), **container)
     assert inject(pod).shell == inject(patched(pod)).shell == shell
-
-
-CLEANER = {"name": "clean", "image": "core/redis:7", "command": ["/bin/sh", "-c", ":"]}
-
-
-@pytest.mark.parametrize(
-    ("init_container", "has_script"),
-    [
-        (CLEANER, True),
-        (CLEANER | {"image": "busybox"}, False),
-        (CLEANER | {"command": ["/clean"]}, False),
-        (CLEANER | {"volumeMounts": [{"name": "tools", "mountPath": "/bin"}]}, False),
-    ],
-)
-def test_leader_group_gets_its_script_if_an_init_container_needs_the_shell_of_its_image(init_container, has_script):
-    pod = patched(a_pod(with_redis(topology="leader", **PORT), spec={"initContainers": [init_container]}))
-    assert ("habitat.sh/launch-script" in pod["metadata"]["annotations"]) is has_script
-    assert not inject(pod).operations

@@ -310,8 +310,6 @@ class _Injection:
         new_probes, shell = probes.plan(
             target, spec, collector, pod=self.pod, env=own_settings.env, shell=shell, earlier=self.earlier
         )
-        if spec.options.topology == "leader":  # Its restart script protects data.
-            shell = shell.confirmed_by_init_containers(container, self.spec)
         identity = filesystem.identity_of(self.spec, container)
         storage = volumes.Storage(own_settings.mounts)
         files.prepare(spec, self.pod, self.context.claim_templates, storage, collector)

@@ -99,8 +99,7 @@ def obstacle_in(container: Fields, pod_spec: Fields, *, has_script: bool) -> str
     """Return how to change an injected member of a leader group so that it gets the whole script, or "" if it would."""
     has_stop_script = shutdown.sleep_and_timeout(mapping(mapping(container, "lifecycle"), "preStop")) is not None
     takes_risk = has_stop_script and saved_state.is_on_volume(container, pod_spec)
-    is_known = find_shell(container).confirmed_by_init_containers(container, pod_spec).is_known
-    if obstacle := _obstacle(container, has_shell=has_script or takes_risk or is_known):
+    if obstacle := _obstacle(container, has_shell=has_script or takes_risk or find_shell(container).is_known):
         return obstacle
     return "" if saved_state.has_own_shared_memory(container, pod_spec) else _OWN_SHARED_MEMORY
 

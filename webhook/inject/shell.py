@@ -17,9 +17,8 @@ from enum import Enum
 from itertools import pairwise
 from typing import Any, NamedTuple
 
-from webhook.common.names.keys import PREFIX
+from webhook.common.names.keys import HOOKS_FOLDER, PREFIX
 from webhook.common.objects.raw import mapping, sequence
-from webhook.common.objects.volumes import mount_containing
 from webhook.inject import files
 from webhook.inject.annotations.options import Options
 from webhook.inject.annotations.wrapper import ENTRYPOINT, required_shell
@@ -39,7 +38,7 @@ class Evidence(Enum):
     PROBE = "known, because a probe needs it"
     CONFIG_FROM_ENV = f"known, because {PREFIX}config-from-env needs it"
     COPIER = f"known, because the init container {files.COPIER} needs it"
-    INIT_CONTAINER = "known, because an init container of the same image needs it"
+    HOOKS = f"known, because the hooks in {HOOKS_FOLDER} need it"
     ENTRYPOINT = "assumed, because the container keeps its image's entrypoint, and exported images have it"
     NONE = f"the container's own command needs none, so the pod gets no optional script; {SHOW_SHELL}"
 
@@ -62,15 +61,6 @@ class Shell(NamedTuple):
             return self
         return Shell(path if path.startswith("/") else DEFAULT_PATH, Evidence.PROBE)
 
-    def confirmed_by_init_containers(self, container: Fields, pod_spec: Fields) -> Shell:
-        """Return the decision for a container of this pod, which cannot start before its init containers."""
-        if self.evidence is not Evidence.ENTRYPOINT:
-            return self
-        image = container.get("image")
-        alike = (other for other in sequence(pod_spec, "initContainers") if other.get("image") == image)
-        is_needed = any(sequence(other, "command")[:1] == [DEFAULT_PATH] and not _hides_shell(other) for other in alike)
-        return Shell(DEFAULT_PATH, Evidence.INIT_CONTAINER) if is_needed and not _hides_shell(container) else self
-
     def __str__(self) -> str:
         return f"{self.path or 'none'}: {self.evidence.value}"
 
@@ -90,11 +80,9 @@ def find_shell(container: Fields, options: Options | None = None) -> Shell:
     for name in PROBES:
         if probe := mapping(container, name):
             shell = shell.confirmed_by(probe)
+    if shell.evidence is Evidence.ENTRYPOINT and f"--config-from={HOOKS_FOLDER}" in sequence(container, "args"):
+        return Shell(DEFAULT_PATH, Evidence.HOOKS)
     return shell
-
-
-def _hides_shell(container: Fields) -> bool:
-    return bool(mount_containing(container, DEFAULT_PATH))
 
 
 def _shell_of_probe(command: Sequence[str]) -> str | None:

@@ -22,6 +22,8 @@ from tests.admission.workloads import warnings_at_apply
 from tests.packages.generator.test_new import LEADER_GROUP, READY, generate, pod, run_new
 from tests.packages.hooks.postgresql.member import PLAN
 from webhook.common.plans import catalog
+from webhook.inject import saved_state
+from webhook.rings.core.pod_parser import ring_pod
 
 RELEASE = "20261102120000"
 OPEN = ("--config", 'protected-mode = "no"')
@@ -225,6 +227,17 @@ def test_postgresql_settings_follow_the_size_and_the_flags(
     annotations, spec = pod(documents[0])
     assert tomllib.loads(annotations.get("habitat.sh/config", "")) == config
     assert (secret_of(documents) is not None, "secretName" in str(spec)) == (has_secret, has_secret)
+
+
+@pytest.mark.parametrize("flags", [(), ("--storage=1Gi",), ("--storage=1Gi", "--restricted")], ids=str)
+@pytest.mark.parametrize("package", ["core/redis", "core/postgresql17"])
+def test_database_group_has_the_restart_script_and_is_known_to_replicate(package, flags, builder: FakeBuilder) -> None:
+    workload, *_ = parse_yaml_stream(run_new(builder, package, "--topology=leader", "--accept-license", *flags).stdout)
+    member = workload["spec"]["template"]
+    member["spec"].setdefault("volumes", []).append({"name": "data", "persistentVolumeClaim": {"claimName": "data-0"}})
+    injected = inject_with_engine(member)
+    assert saved_state.rejoins_in(injected["metadata"]["annotations"]["habitat.sh/launch-script"])
+    assert ring_pod(injected).replicates
 
 
 @pytest.mark.parametrize("name", ["postgresql", "postgresql13", "postgresql17", "postgresql-with-ext15"])

@@ -1,4 +1,4 @@
-"""The prefixes of annotations, and the keys that several parts read or write."""
+"""The prefixes of annotations, and the keys and paths that several parts read or write."""
 
 from __future__ import annotations
 
@@ -50,3 +50,7 @@ def set_by_user(annotations: Mapping[str, Any]) -> dict[str, Any]:
         for key, value in annotations.items()
         if key.startswith(PREFIX) and key not in WRITTEN
     }
+
+
+HOOKS_FOLDER = "/etc/service-hooks"
+"""`new` mounts the hooks of webhook/packages/hooks here, which are scripts for /bin/sh."""

@@ -20,7 +20,7 @@ from dataclasses import replace
 
 import rtoml
 
-from webhook.common.names.keys import PREFIX
+from webhook.common.names.keys import HOOKS_FOLDER, PREFIX
 from webhook.common.objects.raw import mapping, sequence, string
 from webhook.common.plans.model import Setup
 from webhook.common.runtime.errors import CommandError
@@ -31,7 +31,7 @@ from webhook.packages.generator.headless_service import prints_headless_service
 from webhook.packages.generator.maintenance import with_maintenance
 from webhook.packages.generator.manifest import is_printed_probe
 from webhook.packages.generator.model import FROM_VARIABLE, WorkloadOptions, bind_names, named_ports
-from webhook.packages.generator.mounts import HOOKS_FOLDER, SHARED_MEMORY_FOLDER, SHARED_MEMORY_VOLUME
+from webhook.packages.generator.mounts import SHARED_MEMORY_FOLDER, SHARED_MEMORY_VOLUME
 from webhook.packages.generator.passwords import with_passwords
 from webhook.packages.generator.presets import preset_variables, with_presets
 from webhook.packages.generator.resources import choose_resources

@@ -6,13 +6,13 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from webhook.common.manifests.write import flow_text
+from webhook.common.names.keys import HOOKS_FOLDER
 from webhook.common.plans.model import FILES_FOLDER
 from webhook.packages.generator.model import WorkloadOptions
 from webhook.packages.generator.var_folder import var_mount
 from webhook.packages.hooks import hook_files
 from webhook.packages.images.habitat.description import Description
 
-HOOKS_FOLDER = "/etc/service-hooks"
 SHARED_MEMORY_FOLDER = "/dev/shm"  # noqa: S108 - this is a path in the pod
 SHARED_MEMORY_VOLUME = {"name": "shared-memory", "emptyDir": {"medium": "Memory"}}
 

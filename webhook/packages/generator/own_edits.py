@@ -14,7 +14,7 @@ from collections.abc import Iterator
 
 from webhook.common.manifests.edit import edit_text, serialize_document
 from webhook.common.manifests.nodes import read_stream, value_of
-from webhook.common.names.keys import CONFIG_CHECKSUM, PREFIX
+from webhook.common.names.keys import CONFIG_CHECKSUM, HOOKS_FOLDER, PREFIX
 from webhook.common.objects.raw import mapping
 from webhook.common.plans.members import MEMBERS_VARIABLE, SIZE_VARIABLE
 from webhook.common.runtime.errors import CommandError
@@ -35,7 +35,6 @@ from webhook.packages.generator.fields import (
 from webhook.packages.generator.maintenance import FENCED_AFTER
 from webhook.packages.generator.manifest import is_printed_probe
 from webhook.packages.generator.model import WorkloadOptions, named_ports
-from webhook.packages.generator.mounts import HOOKS_FOLDER
 from webhook.packages.generator.passwords import running_reference
 from webhook.packages.generator.presets import outdated_variables
 from webhook.packages.generator.settings import LAST_CONFIG_FLAGS
