@@ -13,6 +13,7 @@ from webhook.rings.core.pods import RingPod, full_name
 from webhook.rings.leaders import timings
 from webhook.rings.leaders.evidence import status
 from webhook.rings.leaders.evidence.group import Group
+from webhook.rings.leaders.evidence.member import Member
 from webhook.rings.leaders.record import Obstacle, Origin, Phase, Record
 from webhook.rings.leaders.state import Notice
 
@@ -40,9 +41,30 @@ def changing_since(group: Group, before: Record, after: Record) -> float:
     """
     staying = group.staying
     is_settled = after.phase is not Phase.HANDING_OVER and any(m.serves for m in staying) and not after.lacks_follower
-    if is_settled or not staying or after.leader is None or after.moved_from:
+    if after.leader is None or after.moved_from:
         return 0.0
+    if not staying:
+        return _stuck_since(group, before)
+    if is_settled:
+        return before.changing_since if _awaits_first_follower(staying) else 0.0
     return before.changing_since or group.now // 1
+
+
+def _stuck_since(group: Group, before: Record) -> float:
+    """Return since when a group has waited for a pod that outlasts its grace period, as on a dead node, or else 0.
+
+    Any other group that has only terminating pods may be scaled to zero.
+    """
+    for member in group.members:
+        if (deadline := member.pod.deletion_deadline) and group.now - deadline >= timings.HELD:
+            return before.changing_since or min(deadline, member.unreachable_since or deadline) // 1
+    return 0.0
+
+
+def _awaits_first_follower(members: Sequence[Member]) -> bool:
+    """Return whether the leader refuses writes without a follower, and none is Ready."""
+    services = (m.supervisor.service for m in members if m.serves and m.supervisor)
+    return any(s and s.needs_follower for s in services) and not any(m.is_ready and not m.serves for m in members)
 
 
 def describe_wait(
