@@ -183,8 +183,9 @@ def test_terminating_leader_does_not_date_the_missing_follower_of_its_successor(
         (REPLICAS, READY, False),
         (replace(LAGGING, synchronous=False), FAILED, False),
         (replace(LAGGING, synchronous=False, leader=replace(COPY, since=NOW + 30)), FAILED, True),
+        (replace(REPLICAS, in_sync=(COPY, COPY), changing_since=NOW), STARTING, True),
     ],
-    ids=["first copy", "Ready", "lagging", "copy of a new leader"],
+    ids=["first copy", "Ready", "lagging", "copy of a new leader", "end of a long failover"],
 )
 def test_redis_that_needs_a_follower_does_not_serve_while_its_only_one_copies(record, follower, is_outage):
     pods = [numbered_pod(n, has_leader_topology=True, **fields) for n, fields in enumerate((LEADS, follower))]

@@ -188,6 +188,8 @@ def _may_confirm(followers: Sequence[RingPod], record: Record) -> bool:
     """
     if record.fencing and len(record.in_sync) == 1 and record.followers is not Followers.PASSIVE:
         return any(pod.ready for pod in followers)
+    if record.changing_since and not record.synchronous and record.followers is Followers.REPLICAS:
+        return any(pod.ready for pod in followers)  # None has been Ready since the group last served.
     if len(record.in_sync) == 1 and record.followers is Followers.REPLICAS:
         return any(_may_lag(pod, record) if record.behind else pod.ready for pod in followers)
     return any(pod.running_since for pod in followers)

@@ -35,6 +35,11 @@ def test_change_lasts_until_a_leader_that_needs_a_follower_has_a_ready_one(earli
     assert changing_since(group(*members), record, record) == since
 
 
+def test_leader_that_needs_a_follower_does_not_serve_while_none_answers():
+    members = leading(service=SimpleNamespace(needs_follower=True)), silent(2, 60, ready=False)
+    assert changing_since(group(*members), state(1).record, state(1).record) == NOW
+
+
 @pytest.mark.parametrize(("deadline", "since"), [(NOW + 20, 0), (NOW - 20, NOW - 45)], ids=["scaled to 0", "dead node"])
 def test_group_with_only_a_terminating_pod_waits_if_that_outlasts_its_grace_period(deadline, since):
     last, record = silent(1, 45, terminating_or_finished=True, deletion_deadline=deadline), state(1).record

@@ -14,7 +14,7 @@ from webhook.rings.leaders import timings
 from webhook.rings.leaders.evidence import status
 from webhook.rings.leaders.evidence.group import Group
 from webhook.rings.leaders.evidence.member import Member
-from webhook.rings.leaders.record import Obstacle, Origin, Phase, Record
+from webhook.rings.leaders.record import Followers, Obstacle, Origin, Phase, Record
 from webhook.rings.leaders.state import Notice
 
 _RESTORE_URL = f"{DOCS_URL}/runbook.md#restore-a-namespace-with-velero"
@@ -45,8 +45,13 @@ def changing_since(group: Group, before: Record, after: Record) -> float:
         return 0.0
     if not staying:
         return _stuck_since(group, before)
-    if is_settled:
-        return before.changing_since if _awaits_first_follower(staying) else 0.0
+    if is_settled and not _awaits_follower(staying):
+        return 0.0
+    # A follower that only lags is not Ready either, but still lets its leader write.
+    if is_settled and (
+        after.followers is not Followers.REPLICAS or any(m.supervisor and not m.serves for m in staying)
+    ):
+        return before.changing_since
     return before.changing_since or group.now // 1
 
 
@@ -61,7 +66,7 @@ def _stuck_since(group: Group, before: Record) -> float:
     return 0.0
 
 
-def _awaits_first_follower(members: Sequence[Member]) -> bool:
+def _awaits_follower(members: Sequence[Member]) -> bool:
     """Return whether the leader refuses writes without a follower, and none is Ready."""
     services = (m.supervisor.service for m in members if m.serves and m.supervisor)
     return any(s and s.needs_follower for s in services) and not any(m.is_ready and not m.serves for m in members)
