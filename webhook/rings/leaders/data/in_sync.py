@@ -26,7 +26,7 @@ def is_known_to_replicate(group: Group, record: Record) -> bool:
 
 
 def with_declared_replication(group: Group, record: Record) -> Record:
-    """Return the record without passive followers if the group is known to replicate, whoever has inferred them."""
+    """Return the record without passive followers if the group is known to replicate. An older one may name them."""
     if record is NO_RECORD or record.followers is Followers.REPLICAS:
         return record
     if not record.has_positions and any(member.position for member in group.reporting):
