@@ -89,7 +89,7 @@ class Followers(StrEnum):
     REPLICAS = "Replicas"
     """They become Ready when they have the data."""
     PASSIVE = "Standbys"
-    """Only the leader is ever Ready, so any member may lead."""
+    """Only the leader is ever Ready, so any member may lead. The value has nothing to do with a standby controller."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -111,6 +111,11 @@ def after_missed_appointment(group: Group, record: Record) -> Record:
 
     Its services still copy from the address of the former leader. So a member that has restarted with its saved state,
     and has been Ready since, has led or has followed one that did.
+
+    For example, the container of the leader redis-0 is killed. The controller records redis-1 as the leader, and dies
+    before it has told the members. redis-0 restarts with its saved state and older data, leads again, and becomes
+    Ready. The next controller finds that no copy has the epoch of redis-1, and that redis-0 has been Ready after that
+    appointment. It notes a loss, because the followers, which had newer data, have copied redis-0.
     """
     if record.data_lost_at >= record.led_since or any(copy.epoch == record.epoch for copy in record.in_sync):
         return record
