@@ -26,6 +26,7 @@ CLAIM = {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "da
 COPY = Copy(namespace="shop", pod="p", uid="u")
 IN_SYNC = Record(in_sync=(COPY, COPY), followers=Followers.REPLICAS)
 FENCED = GroupSummary(needs_follower=True)
+SNAPSHOTS = replace(FENCED, lacks_append_only_file=True)
 COMMAND = {"readinessProbe": {"exec": {"command": ["/bin/sh", "-c", "has-caught-up"]}}}
 OWN_PACKAGE, STANDALONE = {"service": "db"}, dict.fromkeys(SAFE)
 POSTGRESQL = {"service": "postgresql15", "package": "core/postgresql15"}
@@ -50,6 +51,7 @@ HAZARDS = {
     "no volume": ({"data_volume": None}, {"spec": {}}, "NoDataVolume", "new --storage"),
     "a single Redis without one": (STANDALONE, {"spec": {}}, "NoDataVolume", "redis.default"),
     "nor an etcd": (STANDALONE | {"service": "etcd", "package": "core/etcd"}, {"spec": {}}, "NoDataVolume", "etcd"),
+    "only snapshots": ({}, {"summary": SNAPSHOTS}, "NoAppendOnlyFile", "that setting alone erases it"),
     "no known shell": ({"ready_port": "80"}, {}, "NoRestartScript", "set command: [/init.sh]"),
     "shared /dev/shm": ({}, {"spec": CLAIM | {"hostIPC": True}}, "NoRestartScript", "medium: Memory at /dev/shm"),
     "a guess": ({"checks_replication": None}, COMMAND, "ReplicationNotDeclared", "only assumed"),
@@ -73,6 +75,7 @@ HAZARDS = {
 }
 QUIET = {
     "Redis": ({}, {}),
+    "another package with a setting of Redis": (OWN_PACKAGE, {"summary": SNAPSHOTS}),
     "PostgreSQL": (POSTGRESQL | {"restart_delay": None}, OUR_HOOKS | {"record": replace(IN_SYNC, synchronous=True)}),
     "a stateless group": (STANDALONE | {"topology": "leader", "stateless": "true"}, {"spec": {}}),
     "a web server": (STANDALONE | {"service": "web"}, {"spec": {}}),

@@ -172,6 +172,15 @@ def test_redis_scaled_to_one_pod_is_an_outage_if_its_settings_require_a_follower
     assert advice == ["Add pods, or turn off min-slaves-to-write in its configuration"] * refuses_writes
 
 
+@pytest.mark.parametrize(
+    ("settings", "lacks_file"), [({"appendonly": "no"}, True), ({"appendonly": "Yes"}, False), ({}, False)]
+)
+def test_summary_stores_that_redis_saves_only_snapshots(settings, lacks_file):
+    pod, loaded = numbered_pod(0), parse_loaded_service({"service_group": "web.default", "cfg": settings})
+    stored = to_text(summarize_services(pod.ring, [LiveSupervisor(pod, "id", frozenset(), service=loaded)], {}, {}))
+    assert from_text(stored)["web.default"].lacks_append_only_file is lacks_file
+
+
 def test_terminating_leader_does_not_date_the_missing_follower_of_its_successor() -> None:
     assert symptoms(SYNCHRONOUS, [LEADS | TERMINATING | FAILED, LEADS | {"ready_since": NOW}], 5) == []
 

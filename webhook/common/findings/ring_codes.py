@@ -434,6 +434,29 @@ class RingCode(FindingKind, Enum):
         ),
         Trait.STATUS_ONLY,
     )
+    NO_APPEND_ONLY_FILE = (
+        "NoAppendOnlyFile",
+        Severity.NOTE,
+        "Redis has a persistent volume, but saves only snapshots there, so a power failure loses its recent writes.",
+        (
+            "Convert the data before you turn on appendonly, because that setting alone erases it: "
+            f"{DOCS_URL}/image-from-a-package.md#keep-the-writes-of-redis"
+        ),
+        Trait.STATUS_ONLY,
+    )
+    DEFAULT_MOVES_GROUP = (
+        "DefaultMovesGroup",
+        Severity.NOTE,
+        (
+            "A default of the namespace or the policy has changed, so the next pods of a workload with data would be "
+            "in another group. If you may not read the policy, only the namespace's current defaults are checked."
+        ),
+        (
+            "Undo that change before any pod is replaced. Or move the group on purpose: "
+            f"{DOCS_URL}/rings.md#move-a-group-to-another-ring"
+        ),
+        Trait.STATUS_ONLY,
+    )
     PLAN_FAILS = (
         "LeaderPlanFails",
         Severity.NOTE,

@@ -11,6 +11,7 @@ from itertools import islice
 from pathlib import Path
 from typing import Any
 
+from webhook.common.findings.model import Finding
 from webhook.common.kube.client import Client
 from webhook.common.kube.errors import ApiError, none_on_status
 from webhook.common.kube.paths import path_to
@@ -22,6 +23,7 @@ from webhook.common.runtime.errors import CommandError
 from webhook.controller.follow.rollout import KINDS
 from webhook.diagnosis.channels import FollowerStatus
 from webhook.diagnosis.cluster.cache import CACHE_SECONDS, ResponseCache
+from webhook.diagnosis.cluster.changed_defaults import moved_group_findings
 from webhook.diagnosis.cluster.connection import api_errors, connect
 from webhook.diagnosis.cluster.idle_workloads import idle_pod_labels
 from webhook.diagnosis.cluster.pod_logs import MAX_LOGS, ObservedPod, PodLogs
@@ -124,10 +126,11 @@ class RingReader:
         report = build_report(pods, objects.services, secrets, scope, evidence)
         labels = {full_name(pod.member): pod.safeguards.labels for pod in objects.pods if pod.safeguards}
         failed_creates = failed_create_findings(refusals.creates, pods, evidence.now)
+        moved: list[Finding] = self._cached("defaults", lambda: list(moved_group_findings(self.client, pods)), [])
         report = replace(
             report,
             rings=tuple(with_policy_names(ring, labels, self._network_policies) for ring in report.rings),
-            workload_findings=(*self._reach.unwatched(pods), *failed_creates, *refusals.followers),
+            workload_findings=(*self._reach.unwatched(pods), *failed_creates, *refusals.followers, *moved),
             refusals_unchecked=refusals.unchecked,
         )
         return with_lockouts(report, self._reach.lockouts(pods))

@@ -21,7 +21,6 @@ from webhook.common.runtime.build import is_same_build, version_text
 from webhook.common.text import closest_match, join_names, quote_value
 from webhook.controller.detection.slipped_through import has_slipped_through, is_live, requests_injection
 from webhook.diagnosis.check.dry_run import DryRunResult
-from webhook.diagnosis.doctor.moved_groups import would_move
 from webhook.diagnosis.doctor.policy_preview import PolicyPreview, find_problems, is_unknown_to
 from webhook.diagnosis.erased_files import may_bypass_volume, restart_erases_files
 from webhook.diagnosis.explain.entries import WebhookEntry
@@ -36,6 +35,7 @@ from webhook.diagnosis.explain.explanation import (
 from webhook.diagnosis.explain.installation_context import InstallationContext
 from webhook.diagnosis.explain.matching import Match
 from webhook.diagnosis.explain.resources import POD, RESOURCES, Resource
+from webhook.diagnosis.moved_groups import moving_options
 from webhook.diagnosis.restarts import BYPASS_ADVICE, RestartTarget, restart_obstacle
 from webhook.diagnosis.status.replication import replication_risk
 from webhook.inject import record
@@ -131,7 +131,8 @@ class Examiner:
                 target.has_errors |= code.severity is Severity.ERROR
                 target.may_bypass_volume |= may_bypass_volume(pod)
                 if code is DoctorCode.STALE:
-                    target.would_move |= would_move(typed, injected_today(typed, self._context(typed, namespace)))
+                    new_pod = injected_today(typed, self._context(typed, namespace))
+                    target.would_move |= bool(moving_options(typed, new_pod))
                 risk = replication_risk(pod)
                 target.breaks_on_new_leader |= risk is not None and risk.kind is RingCode.PLAN_FAILS
 

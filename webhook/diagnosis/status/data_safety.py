@@ -72,6 +72,13 @@ def _check_volume(group: DataGroup, pod: RingPod, guards: Safeguards) -> Iterato
         yield RingCode.NO_DATA_VOLUME, f"no persistent volume keeps the data of {group.name}", ""
 
 
+def _check_format(group: DataGroup, _pod: RingPod, guards: Safeguards) -> Iterator[_Hazard]:
+    durable = guards.protection.plan.durable_format
+    if durable and guards.protection.has_persistent_data and group.summary and group.summary.lacks_append_only_file:
+        message = f"{group.name} runs without {durable.path}, so a power failure loses {durable.loss}"
+        yield RingCode.NO_APPEND_ONLY_FILE, message, ""
+
+
 def _check_liveness_probe(group: DataGroup, pod: RingPod, guards: Safeguards) -> Iterator[_Hazard]:
     has_data = pod.keeps_data or pod.has_leader_topology or guards.protection.plan.cluster
     if has_data and guards.has_short_liveness_probe:
@@ -160,5 +167,5 @@ def _check_asynchronous(group: DataGroup, _pod: RingPod, guards: Safeguards) -> 
         yield RingCode.UNSAFE_FAILOVER, message, f"On the pod template, set {settings}."
 
 
-_CHECKS = (_check_volume, _check_liveness_probe)
+_CHECKS = (_check_volume, _check_format, _check_liveness_probe)
 _LEADER_CHECKS = (_check_restart_script, _check_declaration, _check_appointment, _check_fencing, _check_asynchronous)

@@ -62,6 +62,8 @@ class LoadedService:
     """Whether its configuration makes a leader without a follower refuse all writes."""
     min_fenced_after: float = 0.0
     """The seconds for which its configuration lets an isolated leader accept writes, or 0 if it does not say."""
+    lacks_append_only_file: bool = False
+    """Whether its configuration has the setting `appendonly` of Redis, and turns it off."""
     has_strict_binds: bool = True
     """Whether it starts only when all of its binds are satisfied."""
     has_init_hook: bool = False
@@ -117,6 +119,7 @@ def parse_loaded_service(service: Mapping[str, Any]) -> LoadedService | None:
         supervisor=int(major[1]) if major else None,
         needs_follower=_needs_follower(configuration),
         min_fenced_after=_min_fenced_after(configuration),
+        lacks_append_only_file=str(configuration.get("appendonly", "yes")).lower() != "yes",
         has_strict_binds=service.get("binding_mode") != "relaxed",
         has_init_hook="init" in hooks,
         has_file_hook="file_updated" in hooks,

@@ -59,6 +59,8 @@ class GroupSummary:
     """The major versions of its Supervisors, which decide what TOML they read."""
     needs_follower: bool = False
     """Whether all of its pods are configured to refuse writes while they lead without a follower."""
+    lacks_append_only_file: bool = False
+    """Whether one of its pods is a Redis that saves only snapshots."""
 
     @property
     def has_failure(self) -> bool:
@@ -90,6 +92,7 @@ def summarize_services(
             binds=_bind_problems(ring, members, bind_problems),
             supervisors=frozenset(s.service.supervisor for s in members if s.service and s.service.supervisor),
             needs_follower=all(s.service and s.service.needs_follower for s in members),
+            lacks_append_only_file=any(s.service and s.service.lacks_append_only_file for s in members),
         )
         for name, members in groups.items()
     }
@@ -132,6 +135,8 @@ def to_text(state: ServiceState) -> str:
             fields["supervisors"] = sorted(group.supervisors)
         if group.needs_follower:
             fields["needsFollower"] = True
+        if group.lacks_append_only_file:
+            fields["lacksAppendOnlyFile"] = True
         if group.binds:
             fields["binds"] = [
                 {**asdict(problem), "pods": names_to_json(pods)} for problem, pods in group.binds.items()
@@ -168,6 +173,7 @@ def _read_group(fields: Mapping[str, Any]) -> GroupSummary:
         binds=dict(filter(None, map(_read_bind_problem, sequence(fields, "binds")[:_MAX_BIND_PROBLEMS]))),
         supervisors=frozenset(filter(None, map(read_count, sequence(fields, "supervisors")))),
         needs_follower=fields.get("needsFollower") is True,
+        lacks_append_only_file=fields.get("lacksAppendOnlyFile") is True,
     )
 
 
