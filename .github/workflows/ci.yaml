@@ -1,4 +1,5 @@
-# Runs what `make test-all` runs on a developer's machine, and builds, installs and runs what a release publishes.
+# Runs each suite of `make test-all` once, and builds, installs and runs what a release publishes.
+# matrices.yaml repeats the suites with other versions.
 name: ci
 
 on:
@@ -15,14 +16,11 @@ concurrency:
 
 jobs:
   test:
-    name: ${{ matrix.suite }} ${{ matrix.kubernetes }}
+    name: ${{ matrix.suite }}
     strategy:
       fail-fast: false
       matrix:
         suite: [test, test-cluster, test-testbed, test-go, test-node, test-faults]
-        kubernetes: [""]
-        include:
-          - { suite: test-cluster, kubernetes: "1.30" } # the oldest release that the product supports
     runs-on: ubuntu-24.04
     timeout-minutes: 40
     permissions:
@@ -34,40 +32,18 @@ jobs:
       - name: Run the suite as root, which the tests on nodes need
         run: |
           sudo modprobe br_netfilter
-          sudo --preserve-env=HOME,SUITES,KUBERNETES .ci/run
+          sudo --preserve-env=HOME,SUITES .ci/run
         env:
           SUITES: ${{ matrix.suite }}
-          KUBERNETES: ${{ matrix.kubernetes }}
       - if: failure()
         run: if [ -d build ]; then sudo chown -R "$USER" build; fi
       - name: Keep the logs of a failure
         if: failure()
         uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         with:
-          name: logs-${{ matrix.suite }}-${{ strategy.job-index }}
+          name: logs-${{ matrix.suite }}
           path: build/node-logs
           if-no-files-found: ignore
-
-  # The README's commands, as a user who is not root.
-  python:
-    name: Python ${{ matrix.python }}
-    strategy:
-      fail-fast: false
-      matrix:
-        python: ["3.11", "3.12", "3.13", "3.14"] # `make docs` writes these from pyproject.toml
-    runs-on: ubuntu-24.04
-    timeout-minutes: 40
-    permissions:
-      contents: read
-    steps:
-      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
-        with:
-          persist-credentials: false
-      - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
-        with:
-          python-version: ${{ matrix.python }}
-      - run: make run ONCE=1
-      - run: make test
 
   packages:
     runs-on: ubuntu-24.04
@@ -133,23 +109,3 @@ jobs:
           name: logs-kind
           path: build/kind-logs
           if-no-files-found: ignore
-
-  # The same build as in release.yaml. It starts the program on each platform.
-  platforms:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 60
-    permissions:
-      contents: read
-    steps:
-      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
-        with:
-          persist-credentials: false
-      - uses: docker/setup-qemu-action@96fe6ef7f33517b61c61be40b68a1882f3264fb8 # v4.2.0
-        with:
-          platforms: arm64
-      - uses: docker/setup-buildx-action@37fe631027851001ddb9b187196cc803df7f5f0e # v4.3.0
-      - uses: docker/build-push-action@53b7df96c91f9c12dcc8a07bcb9ccacbed38856a # v7.3.0
-        with:
-          context: .
-          platforms: linux/amd64,linux/arm64
-          push: false

@@ -16,7 +16,7 @@ def expected_texts(root: Path) -> dict[Path, str]:
     oldest, newest = versions[0], versions[-1]
     replacements = dict.fromkeys(_PAGES, (r"(?<=Python )3\.\d+ to 3\.\d+", f"{oldest} to {newest}")) | {
         "pyproject.toml": (r'(?<=requires-python = ">=)[\d.]+', oldest),
-        ".github/workflows/ci.yaml": (r"(?<= python: )\[.*\]", json.dumps(versions)),
+        ".github/workflows/matrices.yaml": (r"(?<= python: )\[.*\]", json.dumps(versions)),
     }
     texts = {}
     for name, (pattern, replacement) in replacements.items():

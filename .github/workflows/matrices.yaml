@@ -1,0 +1,70 @@
+# Tries each supported Python, the oldest supported Kubernetes, and each platform of the image.
+name: matrices
+
+on:
+  schedule:
+    - cron: "47 1 * * *"
+  workflow_dispatch:
+  workflow_call: # release.yaml publishes only after all of these jobs have passed
+
+permissions: {}
+
+concurrency:
+  group: matrices-${{ github.ref }}
+  cancel-in-progress: false
+
+jobs:
+  # The README's commands, as a user who is not root.
+  python:
+    name: Python ${{ matrix.python }}
+    strategy:
+      fail-fast: false
+      matrix:
+        python: ["3.11", "3.12", "3.13", "3.14"] # `make docs` writes these from pyproject.toml
+    runs-on: ubuntu-24.04
+    timeout-minutes: 40
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
+        with:
+          python-version: ${{ matrix.python }}
+      - run: make run ONCE=1
+      - run: make test
+
+  oldest-kubernetes:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 40
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - run: sudo --preserve-env=HOME,SUITES,KUBERNETES .ci/run
+        env:
+          SUITES: test-cluster
+          KUBERNETES: "1.30"
+
+  # The same build as in release.yaml. It starts the program on each platform.
+  platforms:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: docker/setup-qemu-action@96fe6ef7f33517b61c61be40b68a1882f3264fb8 # v4.2.0
+        with:
+          platforms: arm64
+      - uses: docker/setup-buildx-action@37fe631027851001ddb9b187196cc803df7f5f0e # v4.3.0
+      - uses: docker/build-push-action@53b7df96c91f9c12dcc8a07bcb9ccacbed38856a # v7.3.0
+        with:
+          context: .
+          platforms: linux/amd64,linux/arm64
+          push: false
