@@ -30,7 +30,7 @@ SHELLCHECK_HOOK = $(BIN)/shellcheck --shell=busybox --external-sources --source-
 .SUFFIXES:
 MAKEFLAGS += --no-print-directory --no-builtin-rules
 SHELL := /bin/sh
-.PHONY: help venv run cluster test test-cluster test-testbed test-faults test-mutations test-go test-node test-services test-all lint lint-types lint-style bench soak bench-rings bench-heal bench-images controlplane image image-check docs docs-check screenshot install-yaml compatibility record-release clean lock fmt
+.PHONY: help venv run cluster test test-cluster test-testbed test-faults test-mutations test-go test-node test-services test-all lint lint-types lint-style bench soak bench-rings bench-heal bench-images controlplane image image-check docs docs-check site screenshot install-yaml compatibility record-release clean lock fmt
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(firstword $(MAKEFILE_LIST))
@@ -125,6 +125,9 @@ docs: venv ## regenerate the reference pages, the dashboard, and deploy/chart/RE
 	@$(BIN)/python -m tools.docs.reference
 	@$(BIN)/python -m tools.docs.architecture_page >docs/architecture.md.new && mv docs/architecture.md.new docs/architecture.md
 	@$(BIN)/python -m tools.docs.dashboard >$(DASHBOARD).new && mv $(DASHBOARD).new $(DASHBOARD)
+
+site: venv ## build the manual as a site, and serve it on loopback until Ctrl-C (ONCE=1: only build it, into build/site)
+	@$(BIN)/python -m tools.site $(if $(filter-out 0,$(ONCE)),--once)
 
 screenshot: venv ## take the pictures in docs/ (needs chromium and chromium-driver)
 	@$(BIN)/python -m testbed.demo.screenshot

@@ -1,5 +1,5 @@
-# Turns a tag such as v0.2.0 into a signed image for amd64 and arm64, a signed chart, and a GitHub release with
-# install.yaml and the wheel of the command line. CONTRIBUTING.md explains how to use it.
+# Turns a tag such as v0.2.0 into a signed image for amd64 and arm64, a signed chart, a GitHub release with
+# install.yaml and the wheel of the command line, and the site of the manual. CONTRIBUTING.md explains how to use it.
 name: release
 
 on:
@@ -22,8 +22,13 @@ jobs:
     permissions:
       contents: read
 
+  matrices:
+    uses: $/.github/workflows/matrices.yaml
+    permissions:
+      contents: read
+
   release:
-    needs: ci
+    needs: [ci, matrices]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     permissions:
@@ -97,3 +102,25 @@ jobs:
             dist/install.yaml dist/*.whl
         env:
           GH_TOKEN: ${{ github.token }}
+
+  site:
+    needs: release
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    permissions:
+      contents: read
+      pages: write # publish the site
+      id-token: write # prove to GitHub Pages that this workflow publishes
+    environment:
+      name: github-pages
+      url: ${{ steps.pages.outputs.page_url }}
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - run: make site ONCE=1
+      - uses: actions/upload-pages-artifact@fc324d3547104276b827a68afc52ff2a11cc49c9 # v5.0.0
+        with:
+          path: build/site
+      - id: pages
+        uses: actions/deploy-pages@368f82528645a54fb793d4d04e342629a3f51346 # v5.0.1

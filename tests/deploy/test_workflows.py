@@ -28,17 +28,19 @@ def test_ci_installs_and_runs_what_a_release_publishes() -> None:
     assert "habitat-webhook check --wait" in scripts.partition("helm install ")[2]
 
 
-def test_ci_builds_the_image_for_the_same_platforms_by_the_same_actions() -> None:
+def test_matrices_build_the_image_for_the_same_platforms_by_the_same_actions() -> None:
     def builds(workflow: str) -> list[tuple[str, str]]:
         matching = [step for step in steps(workflow) if "platforms" in step.get("with", {})]
         return [(step["uses"], step["with"]["platforms"]) for step in matching]
 
-    assert builds("ci") == builds("release") != []
+    assert builds("matrices") == builds("release") != []
 
 
-def test_release_publishes_only_after_ci_has_passed() -> None:
+def test_release_publishes_only_after_ci_and_the_matrices_have_passed() -> None:
     jobs = yaml.safe_load((ROOT / ".github" / "workflows" / "release.yaml").read_text())["jobs"]
-    assert jobs[jobs["release"]["needs"]]["uses"] == "$/.github/workflows/ci.yaml"
+    needed = [jobs[name]["uses"] for name in jobs["release"]["needs"]]
+    assert needed == ["$/.github/workflows/ci.yaml", "$/.github/workflows/matrices.yaml"]
+    assert jobs["site"]["needs"] == "release"
 
 
 def run_ci(folder: Path, failing: str = "", **variables: str) -> tuple[subprocess.CompletedProcess[str], list[str]]:
@@ -76,6 +78,6 @@ def test_ci_runs_only_the_selected_suites(selected: str, code: int, expected: li
     assert (run.returncode, targets) == (code, expected)
 
 
-def test_workflow_has_a_job_for_each_suite() -> None:
+def test_workflow_runs_each_suite_once() -> None:
     jobs = yaml.safe_load((ROOT / ".github" / "workflows" / "ci.yaml").read_text())["jobs"]
-    assert sorted(jobs["test"]["strategy"]["matrix"]["suite"]) == sorted(SUITES)
+    assert [job["strategy"]["matrix"] for job in jobs.values() if "strategy" in job] == [{"suite": list(SUITES)}]
