@@ -121,3 +121,12 @@ RABBITMQ = {"service": "rabbitmq", "package": "core/rabbitmq", "data_volume": "d
 def test_rollout_is_advised_without_a_backup_only_if_it_keeps_the_data(monkeypatch, options, fields, needs_backup):
     monkeypatch.setattr(probes, "may_have_data", lambda *_: False)
     assert ("Back up the data" in notes(options, **fields)["ShortLivenessProbe"]) is needs_backup
+
+
+@pytest.mark.parametrize(
+    "options", [{"leader_appointment": "none"}, {"peer": "10.0.0.9"}, {"checks_replication": None}]
+)
+def test_advice_for_a_rollout_that_can_lose_data_begins_with_a_backup(options):
+    old_script = {"ready_port": "80", "restart_delay": None}
+    found = notes(OWN_PACKAGE | old_script | options)
+    assert ["Back up the data" in found[code] for code in ("NoRestartScript", "UnsafeFailover")] == [True, True]

@@ -89,8 +89,7 @@ def _check_liveness_probe(group: DataGroup, pod: RingPod, guards: Safeguards) ->
 def _check_restart_script(group: DataGroup, pod: RingPod, guards: Safeguards) -> Iterator[_Hazard]:
     advice = _replace_pods(group, pod, guards)
     if guards.script_obstacle:
-        edit = "Edit" if _survives_rollout(group, guards) else f"{_BACK_UP} edit"
-        advice = f"{edit} the container: {guards.script_obstacle}."
+        advice = _edit(f"edit the container: {guards.script_obstacle}.", group, guards)
     if guards.keeps_saved_state:
         loss = "the data that the leader had not saved"
         message = f"if the container of its leader restarts, {group.name} can lose {loss}"
@@ -107,13 +106,19 @@ def _replace_pods(group: DataGroup, pod: RingPod, guards: Safeguards) -> str:
     return f"{condition} {pod.workload.restart_advice}"
 
 
+def _edit(step: str, group: DataGroup, guards: Safeguards) -> str:
+    """Return the advice for a step that starts a rollout."""
+    return step[0].upper() + step[1:] if _survives_rollout(group, guards) else f"{_BACK_UP} {step}"
+
+
 def _survives_rollout(group: DataGroup, guards: Safeguards) -> bool:
     """Return whether a rollout is known to keep the data."""
     protection = guards.protection
     if guards.may_bypass_volume or guards.clustering.defect:
         return False
     if protection.elects_leader and len(group.pods) > 1:
-        return protection.replication() is ReplicationCheck.CHECKED
+        is_appointed = all(pod.controller_picks_leader and pod.ring for pod in group.pods)
+        return is_appointed and protection.replication() is ReplicationCheck.CHECKED
     return protection.has_persistent_data and not guards.clustering.lost_folder
 
 
@@ -146,10 +151,11 @@ def _check_fencing(group: DataGroup, _pod: RingPod, guards: Safeguards) -> Itera
         return
     if plan.self_fencing and not group.summary.needs_follower:
         message = f"a leader of {group.name} that is cut off keeps accepting writes, which are then lost"
-        yield RingCode.UNSAFE_FAILOVER, message, f"Add {plan.self_fencing.setting} = 1 to its configuration."
+        step = f"add {plan.self_fencing.setting} = 1 to its configuration."
+        yield RingCode.UNSAFE_FAILOVER, message, _edit(step, group, guards)
     elif plan.leader.hooks and guards.protection.has_own_hooks and not record.synchronous:
         message = f"{group.name} acknowledges a commit before a follower has it, so a failover can lose it"
-        yield RingCode.UNSAFE_FAILOVER, message, "Set synchronous = true in its configuration."
+        yield RingCode.UNSAFE_FAILOVER, message, _edit("set synchronous = true in its configuration.", group, guards)
 
 
 def _check_asynchronous(group: DataGroup, _pod: RingPod, guards: Safeguards) -> Iterator[_Hazard]:
@@ -164,7 +170,7 @@ def _check_asynchronous(group: DataGroup, _pod: RingPod, guards: Safeguards) -> 
         options = join_names([PREFIX + option for option in guards.missing_delays])
         message = f"without {options}, the leader of {group.name} can restart with older data, which the others copy"
         settings = join_names([_DELAYS[option] for option in guards.missing_delays])
-        yield RingCode.UNSAFE_FAILOVER, message, f"On the pod template, set {settings}."
+        yield RingCode.UNSAFE_FAILOVER, message, _edit(f"on the pod template, set {settings}.", group, guards)
 
 
 _CHECKS = (_check_volume, _check_format, _check_liveness_probe)

@@ -70,3 +70,15 @@ def test_force_is_not_advised_while_the_pod_of_the_leaders_claim_is_replaced(rep
     record = state(1, claims=True, obstacle=Obstacle.NO_DATA, changing_since=NOW - 20).record
     pods = [pod(1, **on_claim(1), **replacement), pod(2)]
     assert "--force" not in describe_wait("web.default", record, pods, [p for p in pods if p.live], NOW).advice
+
+
+@pytest.mark.parametrize(
+    ("followers", "replicates", "is_named"),
+    [(Followers.UNKNOWN, True, True), (Followers.REPLICAS, True, False), (Followers.UNKNOWN, False, False)],
+)
+def test_wait_for_data_names_the_way_out_for_followers_that_were_never_ready(followers, replicates, is_named):
+    record = state(1, obstacle=Obstacle.NO_DATA, followers=followers).record
+    pods = [pod(number, replicates=replicates) for number in (1, 2, 3)]
+    assert (
+        "#declare-passive-followers" in describe_wait("web.default", record, pods, pods[1:], NOW).advice
+    ) == is_named

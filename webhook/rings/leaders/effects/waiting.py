@@ -18,6 +18,10 @@ from webhook.rings.leaders.record import Followers, Obstacle, Origin, Phase, Rec
 from webhook.rings.leaders.state import Notice
 
 _RESTORE_URL = f"{DOCS_URL}/runbook.md#restore-a-namespace-with-velero"
+_IDLE_FOLLOWERS_ADVICE = (
+    "No follower has been Ready yet. If they never are, because they do not replicate, see "
+    f"{DOCS_URL}/replication.md#declare-passive-followers."
+)
 _PLANNED_ADVICE = (
     "The leader's pod was deleted, as in a drain or a rollout, and pods are slow or starting. The group "
     f"continues when they respond. If it still waits after {timings.PLANNED_CHANGE / 60:.0f} minutes, "
@@ -111,7 +115,15 @@ def describe_wait(
 
     command = force_command(min(reachable, key=age_of_data))
     advice = f"{kind.advice} To continue without them, and lose what only they have, run: {command}"
+    if kind is RingCode.WAITING_FOR_DATA and _may_have_idle_followers(record, pods):
+        advice = f"{_IDLE_FOLLOWERS_ADVICE} {advice}"
     return Finding(kind, message, affected, advice=advice)
+
+
+def _may_have_idle_followers(record: Record, pods: Sequence[RingPod]) -> bool:
+    """Return whether only a declaration says that the followers replicate, and none has ever been Ready."""
+    is_declared = record.has_positions or any(pod.replicates for pod in pods)
+    return is_declared and record.followers is Followers.UNKNOWN and not record.synchronous
 
 
 def _may_be_planned(record: Record, pods: Sequence[RingPod], reachable: Sequence[RingPod], now: float) -> bool:
