@@ -1,11 +1,12 @@
 # One image for all roles, such as `habitat-webhook serve` and `habitat-webhook controller`. `make image` builds it.
 #
-# The lock files were compiled for this Python version, so change them together. The packages are installed in BUILD,
-# which needs pip, and its Python at the same path as BASE. To pin the base, use a digest: make image BASE=python@sha256:…
+# The lock files serve every supported Python. They must list a wheel of each package for the Python of BASE, because
+# nothing is compiled. The packages are installed in BUILD, which needs pip, and its Python at the same path as BASE.
+# To pin the base, use a digest: make image BASE=python@sha256:…
 #
 # Without a builder, tools/image builds the same image. It reads from this file the `rm` and `find` commands of the first
 # stage, and all of the final stage. It does not run the other commands, so mirror changes in tools/image/application.py.
-ARG BASE=python:3.11-slim-bookworm
+ARG BASE=python:3.14-slim-trixie
 ARG BUILD=${BASE}
 
 # /tools has pip and setuptools. Only /app is copied into the final image.

@@ -17,7 +17,7 @@ FINAL_STAGE = PARSED.stages[-1]
 
 
 def test_packages_are_installed_in_the_base_image_unless_another_one_is_named() -> None:
-    assert re.fullmatch(r"python:3\.11-slim-\w+", PARSED.arguments["BASE"])
+    assert re.fullmatch(r"python:3\.14-slim-\w+", PARSED.arguments["BASE"])
     assert "\nARG BUILD=${BASE}\n" in DOCKERFILE.read_text()
     assert [stage.base for stage in PARSED.stages] == ["${BUILD}", "${BASE}"]
 

@@ -22,7 +22,7 @@ https://github.com/opencontainers/image-spec/blob/v1.1.1/layer.md#whiteouts
 class Interpreter:
     """The first `python3` on an image's PATH, started by the image's own loader with the image's own libraries.
 
-    `folder` is its location in the image, `version` is such as "3.11", and `glibc` is the minor version of the C
+    `folder` is its location in the image, `version` is such as "3.14", and `glibc` is the minor version of the C
     library.
     """
 
