@@ -1,7 +1,7 @@
 """Pack this machine's Python into a base image, as a substitute for the one that the Dockerfile names.
 
 It contains no shell and no package manager, so a test on it also shows that the product needs neither.
-Like the real one, it has no .pyc files (3.11/slim-bookworm/Dockerfile in docker-library/python).
+Like the real one, it has no .pyc files (3.14/slim-trixie/Dockerfile in docker-library/python).
 """
 
 from __future__ import annotations
@@ -68,6 +68,9 @@ def _python_layer() -> bytes:
     programs = {f"usr/local/bin/{name}": Path(sys.base_prefix, "bin", _PYTHON) for name in (_PYTHON, "python3")}
     programs |= {f"usr/bin/{name}": Path(path) for name in _TEST_PROGRAMS if (path := shutil.which(name))}
     libraries = shared_libraries([*programs.values(), *_STDLIB.glob("lib-dynload/*.so")])
+    # A relocatable Python, such as conda's, finds its own libraries by a relative path. Keep them there, because a
+    # later layer may replace those in /usr/lib with this machine's older ones.
+    libraries |= {f"usr/local/lib/{file.name}": file for file in libraries.values() if ".." in file.parts}
     buffer = io.BytesIO()
     with tarfile.open(fileobj=buffer, mode="w") as archive:
         archive.add(_STDLIB, _STDLIB_IN_IMAGE, filter=_unless_excluded)
