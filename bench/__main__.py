@@ -8,6 +8,7 @@ import json
 import signal
 import sys
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 from bench import engine, memory, mutate, pod_create, policy
@@ -77,12 +78,12 @@ def _run(arguments: argparse.Namespace) -> list[Section]:
         directory = run.path
         binary = build_load_generator()
         launcher = ServerLauncher(directory)
+        compared: list[memory.Launcher] = [partial(launcher.earlier, commit) for commit in arguments.compare]
+        compared += [partial(launcher.vault, arguments.vault_k8s)] if arguments.vault_k8s else []
         if "b" in parts:
             with contextlib.ExitStack() as running:
-                launchers = (launcher.bare, launcher.flask, launcher.ours, launcher.ours_with_two_workers)
+                launchers = [launcher.bare, launcher.flask, launcher.ours, launcher.ours_with_two_workers, *compared]
                 servers = [running.enter_context(start()) for start in launchers]
-                servers += [running.enter_context(launcher.earlier(commit)) for commit in arguments.compare]
-                servers += [running.enter_context(launcher.vault(arguments.vault_k8s))] if arguments.vault_k8s else []
                 connections = arguments.connections or mutate.CONNECTIONS
                 sections.append(
                     mutate.measure(run_size, binary, [*servers, *others], directory, annotations, connections)
@@ -95,9 +96,8 @@ def _run(arguments: argparse.Namespace) -> list[Section]:
             ):
                 sections.append(pod_create.measure(run_size, binary, ours, bare, bare_with_our_patch, directory))
         if "d" in parts:
-            sections.append(
-                memory.measure(run_size, binary, [launcher.bare, launcher.ours, launcher.ours_installed], directory)
-            )
+            own = (launcher.bare, launcher.ours, launcher.ours_installed)
+            sections.append(memory.measure(run_size, binary, [*own, *compared], directory, annotations))
     return sections
 
 
@@ -121,9 +121,9 @@ def _parser() -> argparse.ArgumentParser:
         action="append",
         default=[],
         metavar="COMMIT",
-        help="also measure this commit in (b); may be repeated",
+        help="also measure this commit in (b) and (d); may be repeated",
     )
-    parser.add_argument("--vault-k8s", type=Path, metavar="PROGRAM", help="also start and measure this program in (b)")
+    parser.add_argument("--vault-k8s", type=Path, metavar="PROGRAM", help="also measure this program in (b) and (d)")
     parser.add_argument(
         "--connections",
         action="append",
@@ -144,7 +144,7 @@ def _parser() -> argparse.ArgumentParser:
         action="append",
         default=[],
         metavar="NAME=VALUE",
-        help="an additional annotation for the pods in (b), to trigger the other webhook; may be repeated",
+        help="an additional annotation for the pods in (b) and (d), to trigger the other webhook; may be repeated",
     )
     parser.add_argument("-o", "--output", choices=("table", "json"), default="table")
     return parser

@@ -25,7 +25,9 @@ _MIXTURE = {"3 KiB": 5, "7 KiB": 4, "47 KiB": 1}
 Launcher = Callable[[], AbstractContextManager[Server]]
 
 
-def measure(run_size: RunSize, binary: Path, launchers: Sequence[Launcher], directory: Path) -> Section:
+def measure(
+    run_size: RunSize, binary: Path, launchers: Sequence[Launcher], directory: Path, annotations: Mapping[str, str]
+) -> Section:
     """Start each server, and sample its memory before the first review, and after 1 %, 10 % and all of them."""
     total = run_size.memory_reviews
     checkpoints = [0, total // 100, total // 10, total]
@@ -40,7 +42,7 @@ def measure(run_size: RunSize, binary: Path, launchers: Sequence[Launcher], dire
         f"{_CONNECTIONS} connections; of ten reviews {', '.join(f'{n} of {size}' for size, n in _MIXTURE.items())}.",
         "RSS: sum over the server's processes. Pss: each page is divided among the processes that map it.",
     ]
-    bodies = write_bodies(directory, {})
+    bodies = write_bodies(directory, annotations)
     for launch in launchers:
         with launch() as server:
             _add_row(section, server.name, _sample_memory(binary, server, bodies, checkpoints))
