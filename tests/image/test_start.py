@@ -8,11 +8,11 @@ from pathlib import Path
 
 import pytest
 
+from testbed.image.container import VOLUME_PATH, Container, unmet_requirement
 from testbed.image.product import REVISION, USER_ID
 from testbed.installation.tls import CertificateFiles
 from testbed.processes.server import WebhookServer
 from testbed.samples.reviews import encode_json, review
-from tests.image.container import VOLUME_PATH, Container, unmet_requirement
 from tools.image.base import environment_of
 from webhook import __version__
 from webhook.packages.images.oci.image import Image
