@@ -34,7 +34,10 @@ class DoctorCode(FindingKind, Enum):
         "OtherVersion",
         Severity.NOTE,
         "A pod was injected by another version of the webhook.",
-        "No action is needed. The next restart of the workload brings the pod up to date.",
+        (
+            "No action is needed, unless `habitat-webhook status` notes a hazard to its data. The next restart of the "
+            "workload brings the pod up to date."
+        ),
     )
     REFUSED_TODAY = (
         "RefusedToday",

@@ -73,12 +73,17 @@ def test_force_is_not_advised_while_the_pod_of_the_leaders_claim_is_replaced(rep
 
 
 @pytest.mark.parametrize(
-    ("followers", "replicates", "is_named"),
-    [(Followers.UNKNOWN, True, True), (Followers.REPLICAS, True, False), (Followers.UNKNOWN, False, False)],
+    ("followers", "fields", "is_named"),
+    [
+        (Followers.UNKNOWN, {"replicates": True}, True),
+        (Followers.REPLICAS, {"replicates": True}, False),
+        (Followers.UNKNOWN, {}, False),
+        (Followers.UNKNOWN, {"replicates": True, **on_claim(1)}, False),
+    ],
+    ids=["declared", "they have been Ready", "not declared", "data on a volume"],
 )
-def test_wait_for_data_names_the_way_out_for_followers_that_were_never_ready(followers, replicates, is_named):
+def test_wait_for_data_names_the_way_out_for_followers_that_were_never_ready(followers, fields, is_named):
     record = state(1, obstacle=Obstacle.NO_DATA, followers=followers).record
-    pods = [pod(number, replicates=replicates) for number in (1, 2, 3)]
-    assert (
-        "#declare-passive-followers" in describe_wait("web.default", record, pods, pods[1:], NOW).advice
-    ) == is_named
+    pods = [pod(number, **fields) for number in (1, 2, 3)]
+    advice = describe_wait("web.default", record, pods, pods[1:], NOW).advice
+    assert ("#declare-passive-followers" in advice) == is_named

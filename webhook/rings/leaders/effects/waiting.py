@@ -19,8 +19,8 @@ from webhook.rings.leaders.state import Notice
 
 _RESTORE_URL = f"{DOCS_URL}/runbook.md#restore-a-namespace-with-velero"
 _IDLE_FOLLOWERS_ADVICE = (
-    "No follower has been Ready yet. If they never are, because they do not replicate, see "
-    f"{DOCS_URL}/replication.md#declare-passive-followers."
+    "No follower has been Ready yet. If the group keeps no data, and they never are, see "
+    f"{DOCS_URL}/replication.md#declare-passive-followers for what to do."
 )
 _PLANNED_ADVICE = (
     "The leader's pod was deleted, as in a drain or a rollout, and pods are slow or starting. The group "
@@ -121,9 +121,10 @@ def describe_wait(
 
 
 def _may_have_idle_followers(record: Record, pods: Sequence[RingPod]) -> bool:
-    """Return whether only a declaration says that the followers replicate, and none has ever been Ready."""
+    """Return whether only a declaration suggests that the group has data, and no follower has ever been Ready."""
     is_declared = record.has_positions or any(pod.replicates for pod in pods)
-    return is_declared and record.followers is Followers.UNKNOWN and not record.synchronous
+    has_data = record.synchronous or any(pod.data_volume for pod in pods)
+    return is_declared and not has_data and record.followers is Followers.UNKNOWN
 
 
 def _may_be_planned(record: Record, pods: Sequence[RingPod], reachable: Sequence[RingPod], now: float) -> bool:
