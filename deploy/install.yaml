@@ -583,7 +583,7 @@ spec:
               memory: 512Mi
             requests:
               cpu: 50m
-              memory: 96Mi
+              memory: 128Mi
           env:
             - {name: HABITAT_WEBHOOK_SHORT_LEASE, value: "true"}
           # Liveness only checks that the process responds. Readiness needs a certificate (serve) or a filled cache (controller).
@@ -698,7 +698,7 @@ spec:
               memory: 256Mi
             requests:
               cpu: 50m
-              memory: 96Mi
+              memory: 128Mi
           # Liveness only checks that the process responds. Readiness needs a certificate (serve) or a filled cache (controller).
           startupProbe:
             httpGet: {path: /livez, port: health}

@@ -117,7 +117,7 @@
       resources:
         requests:
           cpu: 50m
-          memory: 96Mi
+          memory: 128Mi
         limits:
           memory: 256Mi
       extraArgs: []

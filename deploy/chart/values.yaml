@@ -80,7 +80,7 @@ serve:
   # CPU and memory. There is no CPU limit, because throttling would slow down pod creation. With a limit of two or more,
   # each CPU gets a worker process.
   resources:
-    requests: {cpu: 50m, memory: 96Mi}
+    requests: {cpu: 50m, memory: 128Mi}
     limits: {memory: 256Mi}
   # Additional arguments. `habitat-webhook serve --help` lists them.
   extraArgs: []
@@ -125,7 +125,7 @@ controller:
   healthPort: 8080
   # CPU and memory. The controller keeps the metadata of all injected pods in memory.
   resources:
-    requests: {cpu: 50m, memory: 96Mi}
+    requests: {cpu: 50m, memory: 128Mi}
     limits: {memory: 512Mi}
   # Additional arguments. `habitat-webhook controller --help` lists them.
   extraArgs: []
@@ -256,7 +256,7 @@ images:
   cacheSize: 10Gi
   # CPU and memory.
   resources:
-    requests: {cpu: 50m, memory: 96Mi}
+    requests: {cpu: 50m, memory: 128Mi}
     limits: {memory: 256Mi}
   # Additional arguments. `habitat-webhook image-builder --help` lists them.
   extraArgs: []

@@ -247,8 +247,9 @@ def test_image_builder_reserves_its_disk_and_can_be_evicted(
     [
         ({"limits": {"memory": "80Mi", "cpu": "20m"}}, ("20m", "80Mi")),
         ({"limits": {"memory": 100_000_000, "cpu": 0.04}}, (0.04, 100_000_000)),
-        ({"limits": {"memory": "0.1G", "cpu": 1}}, ("50m", "0.1G")),
-        ({"limits": {"memory": "0.1Gi", "cpu": "0.5"}}, ("50m", "96Mi")),
+        ({"limits": {"memory": "0.13G", "cpu": 1}}, ("50m", "0.13G")),
+        ({"limits": {"memory": "0.13Gi", "cpu": "0.5"}}, ("50m", "128Mi")),
+        ({"limits": {"memory": "80Mi"}, "requests": {"memory": "96Mi"}}, ("50m", "80Mi")),
         ({"requests": {"memory": "1Gi"}}, ("50m", "1Gi")),
     ],
 )

@@ -206,7 +206,7 @@ Templates cannot tell defaults from the user's values, so the default requests o
 {{- $resources := deepCopy (. | default dict) -}}
 {{- range $name, $request := $resources.requests -}}
 {{- $limit := get ($resources.limits | default dict) $name -}}
-{{- if and $limit (has (printf "%s=%v" $name $request) (list "cpu=50m" "memory=64Mi" "memory=96Mi")) -}}
+{{- if and $limit (has (printf "%s=%v" $name $request) (list "cpu=50m" "memory=64Mi" "memory=96Mi" "memory=128Mi")) -}}
 {{- if lt (include "habitat-webhook.quantity" $limit | float64) (include "habitat-webhook.quantity" $request | float64) -}}
 {{- $_ := set $resources.requests $name $limit -}}
 {{- end -}}

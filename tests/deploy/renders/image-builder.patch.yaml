@@ -178,7 +178,7 @@
                 drop: [ALL, NET_RAW]
             resources:
               limits: {memory: 256Mi}
-              requests: {cpu: 50m, ephemeral-storage: 10Gi, memory: 96Mi}
+              requests: {cpu: 50m, ephemeral-storage: 10Gi, memory: 128Mi}
             env:
             - {name: HTTPS_PROXY, value: 'http://proxy.example.com:3128'}
             - {name: XDG_CACHE_HOME, value: /var/cache}
