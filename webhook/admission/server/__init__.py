@@ -7,6 +7,8 @@ calls `webhook.admission` and records the result in the log and the `metrics`. `
 Design decisions:
 
 - The thread that reads a small review also responds to it. Handing it to another thread costs as much as the review.
+- Each response is sent at once. Sending those of one turn of the loop together saves up to 8 % of the CPU time, but in
+  a burst, every review would wait for the last one.
 - Reviews have limits on their size and on CPU time. A limit on size tells a user what to change. The limit on time
   catches expensive cases that the other limits miss.
 - `/readyz` does not check the `caBundle`. A wrong `caBundle` affects all pods at once, and becoming unready repairs
