@@ -26,12 +26,17 @@ class GossipPort:
         self.port: int = self._listener.getsockname()[1]
         self.recipients: set[str] = set()
         self._running = contextlib.ExitStack()
+        self._connections: set[asyncio.Task[None]] = set()
 
     def __enter__(self) -> Self:
         loop = self._running.enter_context(Loop())
-        server = loop.run(
-            asyncio.start_server(lambda *ends: loop.start(self._serve(*ends)), sock=self._listener, backlog=_BACKLOG)
-        )
+
+        def accept(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+            task = loop.start(self._serve(reader, writer))
+            self._connections.add(task)  # asyncio has only weak references to the task of an idle connection.
+            task.add_done_callback(self._connections.remove)
+
+        server = loop.run(asyncio.start_server(accept, sock=self._listener, backlog=_BACKLOG))
         self._running.callback(loop.call, server.close)
         return self
 
