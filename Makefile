@@ -30,7 +30,7 @@ SHELLCHECK_HOOK = $(BIN)/shellcheck --shell=busybox --external-sources --source-
 .SUFFIXES:
 MAKEFLAGS += --no-print-directory --no-builtin-rules
 SHELL := /bin/sh
-.PHONY: help venv run cluster test test-cluster test-testbed test-faults test-mutations test-go test-node test-services test-all lint lint-types lint-style bench soak bench-rings bench-heal bench-images controlplane image image-check docs docs-check site screenshot install-yaml compatibility record-release clean lock fmt
+.PHONY: help venv run cluster test test-cluster test-testbed test-faults test-mutations test-go test-node test-dockerfile test-services test-all lint lint-types lint-style bench soak bench-rings bench-heal bench-images controlplane image image-check docs docs-check site screenshot install-yaml compatibility record-release clean lock fmt
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(firstword $(MAKEFILE_LIST))
@@ -91,6 +91,9 @@ lint-style: venv
 # As with `make cluster`, an exported KUBECONFIG is ignored.
 test-node: venv ## the installation, injected pods, drains and a dead node on three real kubelets (root, or KUBECONFIG=FILE)
 	@$(GO_RUNTIME) $(BIN)/python -m testbed.node $(if $(filter command line,$(origin KUBECONFIG)),--kubeconfig '$(KUBECONFIG)') -- $(PYTEST)
+
+test-dockerfile: venv ## build the Dockerfile with buildah on a base from debootstrap, and start it (root; DOCKERFILE_TEST=--help)
+	@$(BIN)/python -m testbed.image.with_buildah $(DOCKERFILE_TEST)
 
 test-services: venv ## real services under a real Supervisor on three workers (SUPERVISOR=FOLDER; SERVICES=--help)
 	@$(BIN)/python -m testbed.services --supervisor '$(SUPERVISOR)' \
