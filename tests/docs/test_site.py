@@ -83,6 +83,8 @@ SEARCHES = {
     "PVC": "/docs/data-volumes/",
     "password": "/docs/passwords/",
     "not injected": "/docs/troubleshooting/",
+    "install for one team": "/docs/install/",
+    "is my data safe": "/docs/leaders/",
 }
 RESULTS = """
 const roots = [...document.querySelectorAll("*")].map((element) => element.shadowRoot).filter(Boolean);
