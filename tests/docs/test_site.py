@@ -64,16 +64,16 @@ def test_index_lists_each_page_once():
 @pytest.mark.parametrize(
     ("files", "message"),
     [
-        ({"docs/one.md": "[link](two.md)"}, "docs/one.md links to two.md, which does not exist"),
-        ({"docs/one.md": "[link](../deploy/gone.yaml)"}, "links to ../deploy/gone.yaml, which does not exist"),
-        ({"docs/one.md": "[link](README.md#gone)"}, "anchor does not exist"),
-        ({"docs/two.md": "# Two"}, "does not list docs/two.md"),
+        ({"one.md": "[link](two.md)"}, "one.md links to two.md, which does not exist"),
+        ({"one.md": "[link](../deploy/gone.yaml)"}, "links to ../deploy/gone.yaml, which does not exist"),
+        ({"one.md": "[link](README.md#gone)"}, "anchor does not exist"),
+        ({"two.md": "# Two"}, "does not list .*two.md"),
     ],
 )
 def test_broken_link_fails_the_build(tmp_path, files, message):
     (tmp_path / "docs").mkdir()
-    for name, text in ({INDEX: "# Contents\n\n## Part\n\n| [One](one.md) |", "docs/one.md": "# One"} | files).items():
-        (tmp_path / name).write_text(text)
+    for name, text in ({"README.md": "# Contents\n\n## Part\n\n| [One](one.md) |", "one.md": "# One"} | files).items():
+        (tmp_path / "docs" / name).write_text(text)
     with pytest.raises(SiteError, match=message):
         build(tmp_path, tmp_path / "site")
 
