@@ -54,6 +54,8 @@ def _simulate() -> None:
     for module, prefixes in _MISSING_PREFIXES.items():
         for name in [name for name in vars(module) if name.startswith(prefixes)]:
             delattr(module, name)
+    if hasattr(os, "process_cpu_count"):  # Without sched_getaffinity, Lib/os.py makes the same assignment.
+        os.process_cpu_count = os.cpu_count
     importlib.reload(importlib.import_module("selectors"))
     sys.platform = "darwin"
     sys.addaudithook(_refuse_linux_features)

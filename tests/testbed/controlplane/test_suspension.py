@@ -26,7 +26,8 @@ def test_all_threads_have_stopped_when_the_block_begins_and_continue_after_it() 
                 busy.stdin.flush()
                 assert busy.stdout.readline() == b"running\n"
                 with suspended(busy.pid):
-                    states = {stat.read_text().split()[2] for stat in Path(f"/proc/{busy.pid}/task").glob("*/stat")}
-                assert states == {"T"}
+                    stats = [stat.read_text() for stat in Path(f"/proc/{busy.pid}/task").glob("*/stat")]
+                # The state follows the thread's name, which has spaces since Python 3.14.
+                assert {stat.rpartition(")")[2].split()[0] for stat in stats} == {"T"}
         finally:
             busy.kill()
