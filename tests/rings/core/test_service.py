@@ -10,7 +10,6 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.support.allocations import allocated
 from webhook.common.names.rings import Ring
 from webhook.rings.core import service
 
@@ -218,21 +217,18 @@ def test_cached_projection_gives_the_same_results_as_the_whole_service(actual: S
 
 
 def test_cached_projection_stays_small_however_much_a_tenant_writes() -> None:
-    def read() -> Service | None:
-        names = [f"n{number}" for number in range(5000)]
-        actual = changed(
-            ports=[{"name": name, "port": 1, "protocol": "TCP"} for name in names],
-            selector=dict.fromkeys(names, "x"),
-            externalIPs=names,
-        )
-        actual["metadata"]["labels"] |= dict.fromkeys(names, "x")
-        actual["metadata"]["annotations"] = {"note": "x" * 100_000, service.KEY_REVISION: "x" * 100_000}
-        return service.projection(actual)
-
-    cached, size, _ = allocated(read)
+    names = [f"n{number}" for number in range(5000)]
+    actual = changed(
+        ports=[{"name": name, "port": 1, "protocol": "TCP"} for name in names],
+        selector=dict.fromkeys(names, "x"),
+        externalIPs=names,
+    )
+    actual["metadata"]["labels"] |= dict.fromkeys(names, "x")
+    actual["metadata"]["annotations"] = {"note": "x" * 100_000, service.KEY_REVISION: "x" * 100_000}
+    cached = service.projection(actual)
     assert cached is not None
     assert service.drift(cached)
-    assert size < 20_000
+    assert len(repr(cached)) < 2000
 
 
 @given(damaged())
