@@ -203,6 +203,18 @@ def error_codes(ring: Ring) -> set[str]:
     return {finding["code"] for finding in status(ring)["findings"] if finding["severity"] == "error"}
 
 
+def service_annotations(ring: Ring) -> dict[str, str]:
+    service = ring.rings.cluster.get("service", f"habitat-ring-{ring.name}", f"--namespace={ring.namespace}")
+    return service["metadata"].get("annotations", {})
+
+
+def has_final_record(annotations: Mapping[str, str]) -> bool:
+    """Return whether a group of three has finished starting. The fields arrive in any order, over several rounds."""
+    records = record.from_text(annotations.get(LEADER_RECORDS, "")).values()
+    fields = [(group.phase, len(group.in_sync), group.voters, group.changing_since) for group in records]
+    return fields == [(record.Phase.LEADING, 3, 3, 0)]
+
+
 def whole_ring_has_its_leader_in_status_and_costs_no_more_requests(ring: Ring) -> None:
     assert ring.start(3, topology="leader").problems == ()
 
@@ -210,17 +222,15 @@ def whole_ring_has_its_leader_in_status_and_costs_no_more_requests(ring: Ring) -
         gossip = status(ring)["gossip"]
         return bool(gossip and gossip["members"] == 3 and [group for group in gossip["leaders"] if group["pod"]])
 
-    def record_is_complete() -> bool:
-        service = ring.rings.cluster.get("service", f"habitat-ring-{ring.name}", f"--namespace={ring.namespace}")
-        records = record.from_text(service["metadata"].get("annotations", {}).get(LEADER_RECORDS, ""))
-        return [(group.phase, len(group.in_sync)) for group in records.values()] == [(record.Phase.LEADING, 3)]
-
     wait_for_labeled_leader(ring)
     ring.rings.wait("status to know three members and their leader", status_is_complete, seconds=trials.TIMEOUT)
-    ring.rings.wait("all members to be recorded as in sync", record_is_complete, seconds=trials.TIMEOUT)
+    ring.rings.wait(
+        "the group's final record", lambda: has_final_record(service_annotations(ring)), seconds=trials.TIMEOUT
+    )
     assert error_codes(ring) == set()
-    written = len(requests(ring.rings, ring.namespace, "update", "services"))
+    annotations, written = service_annotations(ring), len(requests(ring.rings, ring.namespace, "update", "services"))
     time.sleep(20)  # more than a sweep
+    assert service_annotations(ring) == annotations
     assert len(requests(ring.rings, ring.namespace, "update", "services")) == written
 
 
