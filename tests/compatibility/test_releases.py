@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 from pathlib import Path
 from types import SimpleNamespace
@@ -27,7 +28,7 @@ from testbed.releases import COMMITS
 from webhook.common.findings.model import Severity
 from webhook.diagnosis.doctor.examine import Examiner
 from webhook.diagnosis.explain.installation_context import DEFAULT_INSTALLATION
-from webhook.inject import EngineSettings
+from webhook.inject import EngineSettings, saved_state, shutdown
 from webhook.inject.namespaces import Namespace
 
 RECORDED = sorted(folder.name for folder in RELEASES.iterdir())
@@ -53,6 +54,16 @@ def test_doctor_finds_no_error_in_the_pods_that_a_release_has_injected(release: 
         examiner.examine_pod(pod | {"metadata": pod["metadata"] | {"name": name}})
     assert pods
     assert [finding.message for finding in examiner.findings if finding.kind.severity is Severity.ERROR] == []
+
+
+@pytest.mark.parametrize("release", RECORDED)
+def test_scripts_of_a_release_are_recognized_without_their_messages(release: str) -> None:
+    for pod in read_pods(RELEASES / release).values():
+        script = pod["metadata"]["annotations"].get("habitat.sh/launch-script", "")
+        assert saved_state.rejoins_in(re.sub("echo .*", "echo", script)) is ("its saved rumors" in script)
+        for hook in (container.get("lifecycle", {}).get("preStop", {}) for container in pod["spec"]["containers"]):
+            assert bool(shutdown.sleep_and_timeout(hook)) is ("hab svc unload any/" in str(hook))
+            assert bool(shutdown.sleep_and_wait(hook)) is (shutdown.KEEP_RUNNING in str(hook))
 
 
 def test_policy_tests_have_to_expect_the_same_warnings_as_before() -> None:

@@ -23,9 +23,11 @@ REQUEST_SECONDS = 3
 """The limit for one request to that gateway. A hung Supervisor delays the hook by this time."""
 
 _SCRIPT, _HANDOVER = Script("pre-stop.sh"), Script("pre-stop-handover.sh")
+
+# These markers are code, not messages. Running pods of all releases have them, so the scripts must keep them.
 _SLEEP = re.compile(r"sleep ([0-9]{1,9})\n")
-_TIMEOUT = re.compile(r" --shutdown-timeout ([0-9]{1,19}) &&\n")
-_WAIT = re.compile(r" \[ \$\(\(now - since\)\) -lt ([0-9]{1,9}) \]; do\n")
+_TIMEOUT = re.compile(r" --shutdown-timeout ([0-9]{1,19}) &&")
+_WAIT = re.compile(r"\(now - since\)\) -lt ([0-9]{1,9}) ")
 
 
 def handover_step(wget: str, seconds: int) -> str:

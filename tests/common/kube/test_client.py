@@ -8,6 +8,7 @@ import pytest
 from testbed.servers.scripted import Request
 from tests.common.kube.conftest import SECRET, Connect, assert_api_error
 from webhook.common.kube.client import Client
+from webhook.common.kube.errors import error_from_response
 
 NODES = "/api/v1/nodes"
 MAP = {"metadata": {"name": "a"}, "data": {"k": "1"}}
@@ -109,6 +110,13 @@ def test_response_of_a_proxy_fails_without_being_quoted(connect: Connect, status
     error = assert_api_error(client.get, NODES)
     assert (error.status, error.__cause__, len(server.requests)) == (status, None, 1)
     assert ("NotJSON" if status == 200 else "check the address and any proxies") in str(error)
+
+
+@pytest.mark.parametrize("headers", [{"X-Kubernetes-Pf-Flowschema-Uid": "1"}, {}], ids=["flow control", "no header"])
+def test_plain_429_says_that_the_client_is_throttled(headers) -> None:
+    body = b"Too many requests, please try again later.\n"
+    message = error_from_response(429, headers, body, call="GET /", resource="pods").message
+    assert ("throttling" in message, "proxy" in message) == (True, not headers)
 
 
 def test_only_reads_are_retried_on_a_broken_connection(connect: Connect) -> None:

@@ -184,17 +184,18 @@ class Client:
         container: str,
         *,
         previous: bool,
-        lines: int,
+        lines: int | None,
         max_bytes: int,
         seconds: float,
         timestamps: bool = False,
     ) -> bytes:
-        """Return the last `lines` of a container's log, cut off after `max_bytes` bytes.
+        """Return the last `lines` of a container's log, or all of them for None, cut off after `max_bytes` bytes.
 
         `pod` is the API path of the pod. `previous` selects the container's previous run. With `timestamps`, each line
         begins with its time in RFC 3339 and a space.
         """
-        query = {"container": container, "tailLines": str(lines), "limitBytes": str(max_bytes)}
+        query = {"container": container, "limitBytes": str(max_bytes)}
+        query |= {} if lines is None else {"tailLines": str(lines)}
         query |= {"previous": "true"} if previous else {}
         query |= {"timestamps": "true"} if timestamps else {}
         return self._get_bytes("get", f"{pod}/log", query, max_bytes, "*/*", seconds=seconds)

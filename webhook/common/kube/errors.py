@@ -17,6 +17,7 @@ NO_RESPONSE = 0
 NO_CREDENTIAL = "Credential"
 """The reason if a request was not sent, because its credential could not be renewed."""
 
+_FLOW_CONTROL_HEADERS = "x-kubernetes-pf-"
 _STATUSES_THAT_QUOTE_VALUES = frozenset({HTTPStatus.BAD_REQUEST, HTTPStatus.UNPROCESSABLE_ENTITY})
 """With these statuses, the API server rejects values and may quote them in its message."""
 
@@ -112,8 +113,7 @@ def error_from_response(status: int, headers: Mapping[str, str], body: bytes, *,
     except orjson.JSONDecodeError:
         content = None
     if not isinstance(content, dict) or content.get("kind") != "Status":
-        # The text is not from the API server. It may be a proxy's error page.
-        content = {"message": "the response is not from a Kubernetes API server; check the address and any proxies"}
+        content = {"message": _describe_plain_response(status, headers)}
     error = error_from_status(content, call=call, status=status)
     if (seconds := parse_retry_after(headers)) is not None:
         error.retry_after = seconds
@@ -121,6 +121,21 @@ def error_from_response(status: int, headers: Mapping[str, str], body: bytes, *,
         error.withheld = error.message
         error.message = "the API server's message is not shown, because it may contain values of the Secret"
     return error
+
+
+def _describe_plain_response(status: int, headers: Mapping[str, str]) -> str:
+    """Describe a response without a Status. Its text may be a proxy's error page, so it is not repeated.
+
+    The API server throttles in plain text (k8s.io/apiserver, pkg/server/filters, `tooManyRequests`).
+    """
+    if status != HTTPStatus.TOO_MANY_REQUESTS:
+        return "the response is not from a Kubernetes API server; check the address and any proxies"
+    if any(name.lower().startswith(_FLOW_CONTROL_HEADERS) for name in headers):
+        return (
+            "the API server is throttling this client; try again later, or ask for a higher limit in API Priority and "
+            "Fairness"
+        )
+    return "the API server, or a proxy before it, is throttling this client; try again later"
 
 
 def parse_retry_after(headers: Mapping[str, str]) -> float | None:

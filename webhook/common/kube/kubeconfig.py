@@ -27,6 +27,10 @@ _SECTIONS = {"clusters": "cluster", "users": "user", "contexts": "context"}
 class NoContextError(ConfigError):
     """No kubeconfig exists, or none has a current context."""
 
+    def __init__(self, message: str, *, has_contexts: bool = False) -> None:
+        super().__init__(message)
+        self.has_contexts = has_contexts
+
 
 @dataclass(frozen=True, slots=True)
 class Entry:
@@ -108,7 +112,8 @@ def select_context(files: Sequence[Path], context: str) -> tuple[Entry, Entry, E
     contexts, name = entries["contexts"], context or current
     available = f"; it has: {', '.join(contexts) or 'none'}"
     if not name:
-        raise NoContextError(f"{file_names} has no current context; name one with --context{available}")
+        message = f"{file_names} has no current context; name one with --context{available}"
+        raise NoContextError(message, has_contexts=bool(contexts))
     if name not in contexts:
         raise ConfigError(f"{file_names} has no context {name!r}{available}")
     selected = contexts[name]

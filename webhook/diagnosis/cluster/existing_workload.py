@@ -22,11 +22,17 @@ from webhook.diagnosis.cluster.connection import describe_api_error
 from webhook.diagnosis.queries import collection_path, list_objects
 from webhook.packages.generator.existing import Existing, StoredData, StoredObject, StoredWorkload
 
-_RETRY = ". Try again, or add --offline if the workload is new"
-
 
 class _UnreadableError(Exception):
     """The user has no permission for an object."""
+
+
+class _ServerError(CommandError):
+    """The API server has failed, so a retry may know more."""
+
+    def __init__(self, cause: str) -> None:
+        super().__init__(f"{cause}. Try again, or add --offline if the workload is new")
+        self.cause = cause
 
 
 class _NoConnectionError(Exception):
@@ -73,8 +79,8 @@ def read_objects(
             return StoredObject(_get(client, root, namespace, kind, name))
         except (_UnreadableError, _NoConnectionError) as error:
             return StoredObject(error=str(error))
-        except CommandError as error:
-            return StoredObject(error=error.message.removesuffix(_RETRY))
+        except _ServerError as error:
+            return StoredObject(error=error.cause)
 
     with closing(Client.connect(kubeconfig, context=context, as_user=True)) as client:
         return {reference: read(client, *reference) for reference in references}
@@ -82,7 +88,7 @@ def read_objects(
 
 def _has_no_cluster(error: ConfigError) -> bool:
     """Return whether kubectl has no cluster either. It can still select a context that is not the current one."""
-    return isinstance(error, NoContextError) and (str(error).endswith("it has: none") or "it has:" not in str(error))
+    return isinstance(error, NoContextError) and not error.has_contexts
 
 
 def _read(client: Client, scope: str, name: str, *, has_claims: bool, secret_name: str) -> Existing:
@@ -132,7 +138,7 @@ def _reading(client: Client, action: str) -> Iterator[None]:
             raise _NoConnectionError(message) from None
         if error.status == 403:
             raise _UnreadableError(message) from None
-        raise CommandError(message + _RETRY) from None
+        raise _ServerError(message) from None
 
 
 def _get(client: Client, root: str, namespace: str, kind: str, name: str) -> Mapping[str, Any]:

@@ -4,6 +4,7 @@
 #
 # A request ends with its number, and the seconds after which it expires. The controller renews it with a higher number.
 # The last query starts within SECONDS. `waited` is the time that this part has taken.
+# shutdown.py recognizes this part, and reads SECONDS, by the condition of its loop.
 
 IFS=. read -r since _ </proc/uptime
 (

@@ -6,6 +6,7 @@
 #
 # TIMEOUT is the service's time to stop, and GRACE the pod's grace period, of which LEFT remains at this point.
 # After UNRESPONSIVE seconds, the Supervisor counts as hung. `hab` gives up after the same time.
+# shutdown.py recognizes this part, and reads TIMEOUT, by the flag --shutdown-timeout and the && after it.
 
 exec >/dev/null 2>&1
 read -r launcher </hab/launcher/PID
