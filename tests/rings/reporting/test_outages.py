@@ -236,3 +236,9 @@ def test_redis_that_needs_a_follower_does_not_serve_while_its_only_one_copies(re
 )
 def test_settings_of_redis_say_how_long_an_isolated_leader_accepts_writes(configuration, seconds):
     assert parse_loaded_service({"service_group": "redis.default", "cfg": configuration}).min_fenced_after == seconds
+
+
+@pytest.mark.parametrize(("seconds", "count"), [(39, 0), (41, 1)])
+def test_pod_whose_clock_is_ahead_gets_its_time_from_when_the_controller_has_seen_it_fail(seconds, count):
+    pod = numbered_pod(0, has_leader_topology=False, **RESTARTED | {"unready_since": NOW + 3600})
+    assert len(list(find_outages([pod], lambda _: {}, lambda _: {}, NOW + seconds, lambda _: NOW))) == count

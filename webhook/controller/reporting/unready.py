@@ -52,7 +52,8 @@ class UnreadyTimes:
             elif key in waits or not all(pod.terminating_or_finished for pod in members):
                 ring = self._services.context.index.ring_of(members[0])
                 earlier = waits[key].since if key in waits else self._stored(ring, now).get(key, now)
-                waits[key] = _Wait(unready.unready_since(earlier, members), now, ring)
+                plausible = (unready.without_future_time(pod, now, earlier) for pod in members)
+                waits[key] = _Wait(unready.unready_since(earlier, plausible), now, ring)
         before, self._waits, self._texts = self._texts, waits, _long_waits(waits, now)
         rings = self._services.rings() if before is None else before.keys() | self._texts.keys()
         self._enqueue({ring for ring in rings if self._texts.get(ring, "") != self._annotation(ring)})

@@ -26,7 +26,7 @@ from webhook.rings.leaders.effects.outage_start import OUTAGE_SECONDS, may_be_ch
 from webhook.rings.leaders.evidence.status import serves_writes
 from webhook.rings.leaders.record import NO_RECORD, Followers, Obstacle, Record
 from webhook.rings.reporting.service_state import GroupSummary, ServiceState
-from webhook.rings.reporting.unready import last_ready, replaced_pods, unready_since
+from webhook.rings.reporting.unready import last_ready, replaced_pods, unready_since, without_future_time
 
 RECOVERY_SECONDS = 40.0
 """Pods that have been Ready get this long for a restart of their service, or for a failover."""
@@ -93,16 +93,18 @@ def find_outages(
         return
     ready_workloads = {pod.workload for pod in pods if pod.ready}
     records_of, services_of = cache(read_records), cache(read_services)
-    for members, finished in _groups(pods):
-        if not members or _serves(members, ready_workloads):
+    for present, finished in _groups(pods):
+        if not present or _serves(present, ready_workloads):
             continue
+        since = remembered(present[0])
+        members = [without_future_time(pod, now, since) for pod in present]
         first, record, summary = members[0], NO_RECORD, GroupSummary()
         if first.has_leader_topology and first.ring:
             record = records_of(first.ring).get(first.service_group, record)
             summary = services_of(first.ring).get(first.service_group, summary)
         active = list(filter(_is_wanted, members))
         replaced = replaced_pods(active, finished) if active and not any(pod.ready for pod in members) else []
-        start = _outage_start(members, replaced, record, remembered(first))
+        start = _outage_start(members, replaced, record, since)
         if outage := _find_outage(members, record, summary, start, now):
             yield replace(outage, replaced=replaced)
 

@@ -7,6 +7,7 @@ trace, so the controller also remembers the time, and stores it on the ring's Se
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 
 import orjson
 
@@ -16,6 +17,7 @@ from webhook.rings.core.service import UNREADY_SINCE_LENGTH
 PAUSE_SECONDS = 60.0
 """A workload that has had no pod for longer starts anew, as after it was scaled to zero."""
 
+_MAX_SKEW_SECONDS = 5.0
 _RENEWAL_SECONDS = 600
 """The stored times expire after twice this, because no controller may be left to remove them."""
 
@@ -32,6 +34,16 @@ def last_ready(pod: RingPod) -> float | None:
     """
     has_changed = pod.accepted_at is not None and (pod.unready_since or 0.0) > pod.accepted_at
     return pod.unready_since if has_changed or pod.has_been_ready else None
+
+
+def without_future_time(pod: RingPod, now: float, remembered: float) -> RingPod:
+    """Replace the time at which a pod stopped being Ready, if the clock of its node is ahead.
+
+    `remembered` is since when the controller has seen no Ready pod. Without it, the pod gets no time to recover.
+    """
+    if (last_ready(pod) or 0.0) <= now + _MAX_SKEW_SECONDS:
+        return pod
+    return replace(pod, accepted_at=0.0, unready_since=max(pod.created, remembered if remembered <= now else 0.0))
 
 
 def replaced_pods(present: Sequence[RingPod], finished: Iterable[RingPod]) -> list[RingPod]:
