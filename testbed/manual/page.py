@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from pathlib import Path
+from textwrap import dedent
 
 from testbed import ROOT
 
@@ -12,7 +13,9 @@ DOCS = ROOT / "docs"
 _HEADING = re.compile(r"^#+ (.*)$", re.MULTILINE)
 _SECTION = re.compile(r"^#+ (?P<title>.+)\n(?P<text>(?:(?!#+ ).*\n)*)", re.MULTILINE)
 _CONSOLE_BLOCK = re.compile(r"^ *```console\n(?P<lines>.*?)^ *```", re.MULTILINE | re.DOTALL)
-_SAVED_FILE = re.compile(r"as `(?P<name>[\w./-]+\.(yaml|sh))`.*?\n```\2\n(?P<text>.*?)^```", re.MULTILINE | re.DOTALL)
+_SAVED_FILE = re.compile(
+    r"as `(?P<name>[\w./-]+\.(yaml|sh))`.*?\n( *)```\2\n(?P<text>.*?)^\3```", re.MULTILINE | re.DOTALL
+)
 _INLINE_COMMAND = re.compile(r"`(?P<command>(?:kubectl|habitat-webhook) [^`]+)`")
 
 
@@ -59,7 +62,7 @@ def _commands_in(text: str) -> list[str]:
 
 def files(page: str) -> dict[str, str]:
     """Return the text of each file that the page tells its reader to save, by file name."""
-    return {match["name"]: match["text"] for match in _SAVED_FILE.finditer((DOCS / page).read_text())}
+    return {match["name"]: dedent(match["text"]) for match in _SAVED_FILE.finditer((DOCS / page).read_text())}
 
 
 def inline(page: str) -> list[str]:

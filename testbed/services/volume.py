@@ -1,4 +1,4 @@
-"""Test the fix that docs/troubleshooting.md gives for a volume that belongs to root and ignores fsGroup."""
+"""Test the fix that docs/data-volumes.md gives for a volume that belongs to root and ignores fsGroup."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def _saves(workload: Workload) -> bool:
 def _scenario(run: Run) -> None:
     workload = run.new(REDIS, "--storage=1Gi")
     workload.spec["replicas"] = 1
-    patch = yaml.safe_load(files("troubleshooting.md")["data-owner.yaml"])
+    patch = yaml.safe_load(files("data-volumes.md")["data-owner.yaml"])
     patch["spec"]["template"]["spec"]["initContainers"][0]["image"] = workload.container["image"]
     with host_volumes(workload, run.scratch, 0o755):
         result = Result("volume-owner")

@@ -138,6 +138,13 @@ WARNED = {
         GROUP,
         "the mount of var changes",
     ),
+    "another subPath for var": (
+        *(
+            with_container(stateful_set(), volumeMounts=[{"name": "data", "mountPath": "/hab/svc/web/var", **sub_path}])
+            for sub_path in ({"subPath": "var/service"}, {"subPath": "var"})
+        ),
+        "the mount of var changes",
+    ),
     "a mount further up": (mounted(DATA_FOLDER), mounted("/hab/svc"), "the data folder's mount changes"),
     "another folder in the volume": (
         mounted("/hab/svc", STANDALONE),

@@ -129,3 +129,11 @@ def test_read_only_mount_below_a_folder_of_the_service_gets_no_warning(path, sou
     mount = {"name": "own", "mountPath": f"/hab/svc/web/{path}", "readOnly": read_only}
     manifest = with_fields({"volumes": [{"name": "own", source: {}}]}, volumeMounts=[mount])
     assert not review_workload(manifest).decision.warnings
+
+
+@pytest.mark.parametrize(("package", "count"), [("core/vault", 0), ("core/nginx", 0), ("acme/vault", 1)])
+def test_public_plan_that_runs_as_root_keeps_its_capabilities(package, count):
+    manifest = with_fields(securityContext=capabilities(add=["IPC_LOCK"]))
+    options = {"habitat.sh/service": package.partition("/")[2], "habitat.sh/package": package}
+    manifest["spec"]["template"]["metadata"]["annotations"] |= options
+    assert len(review_workload(manifest).decision.warnings) == count

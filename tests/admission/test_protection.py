@@ -70,7 +70,7 @@ def test_evidence_of_data(
     container: dict[str, Any], annotations: dict[str, str], keeps_data: bool, is_persistent: bool
 ) -> None:
     assert ring_pod(pod(container, annotations)).keeps_data is keeps_data
-    assert protection(container, annotations).has_persistent_data is is_persistent
+    assert protection(container, annotations).data.is_persistent is is_persistent
 
 
 def test_controller_knows_the_claim_of_a_standalone_pod() -> None:

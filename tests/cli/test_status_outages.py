@@ -64,3 +64,11 @@ def test_crash_loop_shows_the_cause_that_later_lines_have_buried(api):
     by_code = findings(api, GroupSummary(), pods=failed_pods(), log=log(*run * 3))
     assert by_code["ServiceCrashLoop"]["log"]["lines"] == [*cause, *later[-5:]]
     assert by_code["NotServing"]["log"] is None
+
+
+def test_outage_and_its_cause_are_reported_if_the_clock_of_the_node_is_ahead(api):
+    [pod] = pods(ready=False, age=900)
+    pod["status"]["containerStatuses"][0] |= {"started": True, "state": {"running": {"startedAt": ago(-2700)}}}
+    condition = {"type": "Ready", "status": "False", "lastTransitionTime": ago(-3000)}
+    pod["status"] |= {"startTime": ago(-2700), "conditions": [condition]}
+    assert list(findings(api, None, pods=[pod], log=log(*crashes(1), age=-3000))) == ["NotServing", "ServiceFails"]

@@ -105,7 +105,7 @@ def _has_fixed_members(reviewed: ReviewedWorkload) -> bool:
 
 def _check_data_in_var(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
     protection = reviewed.protection
-    if protection and protection.has_persistent_data and clustering_of(reviewed).lost_folder:
+    if protection and protection.data.is_persistent and clustering_of(reviewed).lost_folder:
         yield {"package": protection.package}
 
 

@@ -13,9 +13,11 @@ from typing import Any
 from webhook.admission.storage import (
     CLAIM,
     CLAIM_TEMPLATE,
+    DataLocation,
     data_location,
     deletes_data_when_scaled,
     first_ordinal,
+    location_of,
     recreates_pods,
 )
 from webhook.admission.warnings import Detector, ReviewedWorkload
@@ -65,9 +67,9 @@ class _Edit:
 def _previous_with_data(reviewed: ReviewedWorkload) -> ReviewedWorkload | None:
     """Return the previous version if its pods show evidence of data, and that data still exists."""
     old = reviewed.before
-    if old is None or old.protection is None or not old.protection.keeps_data:
+    if old is None or old.protection is None or not old.protection.data.is_evident:
         return None
-    return old if old.replicas != 0 or old.protection.has_persistent_data else None
+    return old if old.replicas != 0 or old.protection.data.is_persistent else None
 
 
 def _is_rolling_out(reviewed: ReviewedWorkload) -> bool:
@@ -152,8 +154,10 @@ def _check_volume(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
     old, new = edit.old_spec, edit.new_spec
     if edit.keeps_volume:
         paths = {mount.get("mountPath") for mount in sequence(edit.old.injected_container, "volumeMounts")}
-        if var_folder(old.service) in paths and _keeps_var(edit.old, old) and not _keeps_var(edit.new, new):
-            yield {"setting": "the mount of var", "advice": edit.advice("if it has data, run new with --keep-var")}
+        before, after = _var_location(edit.old, old), _var_location(edit.new, new)
+        if var_folder(old.service) in paths and before and before != after:
+            advice = "copy the data, or undo the edit" if after else "if it has data, run new with --keep-var"
+            yield {"setting": "the mount of var", "advice": edit.advice(advice)}
         return
     changes = {
         PREFIX + "data-claim": old.options.data_claim != new.options.data_claim,
@@ -165,8 +169,10 @@ def _check_volume(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
     yield {"setting": setting, "advice": edit.advice("copy the data, or undo the edit")}
 
 
-def _keeps_var(reviewed: ReviewedWorkload, spec: SupervisorSpec) -> bool:
-    return outlives_pod(reviewed.injected, reviewed.injected_container, var_folder(spec.service))
+def _var_location(reviewed: ReviewedWorkload, spec: SupervisorSpec) -> DataLocation | None:
+    folder = var_folder(spec.service)
+    is_persistent = outlives_pod(reviewed.injected, reviewed.injected_container, folder)
+    return location_of(reviewed, folder) if is_persistent else None
 
 
 def _check_injection(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:

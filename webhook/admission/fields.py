@@ -2,6 +2,7 @@
 
 The scenarios `fields` of `make test-services` compare each field with its effect on an ordinary program. A manifest
 shows neither the user of its image nor that of its package, so these checks assume the usual ones: root, and 42.
+The exception is a public plan that is known to run its service as root.
 """
 
 from __future__ import annotations
@@ -43,7 +44,7 @@ def _pod_spec(reviewed: ReviewedWorkload) -> Fields:
 
 
 def _changes_user(reviewed: ReviewedWorkload) -> bool:
-    if reviewed.outcome.spec is None:
+    if reviewed.outcome.spec is None or (reviewed.protection and reviewed.protection.plan.runs_as_root):
         return False
     return identity_of(_pod_spec(reviewed), reviewed.container).root and can_change_user(reviewed.container)
 

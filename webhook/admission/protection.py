@@ -1,7 +1,6 @@
-"""Decide whether a pod keeps data, and what protects that data.
+"""Read what protects the data of an injected pod. `inject/pod_data.py` decides whether the pod has any.
 
-A volume, a probe or a hook counts only if it can protect. A volume has to contain the service's data folder. A probe
-or a hook has to check replication, which only its author knows, so it counts if the user vouches for it.
+A probe or a hook has to check replication, which only its author knows, so it counts if the user vouches for it.
 """
 
 from __future__ import annotations
@@ -14,12 +13,14 @@ from typing import Any
 from webhook.common.names.keys import CHECKS_REPLICATION, PREFIX
 from webhook.common.objects.image_reference import ImageReference
 from webhook.common.objects.raw import annotations_of, containers_of, mapping, sequence, string
-from webhook.common.objects.volumes import data_folder, is_persistent, mount_containing
+from webhook.common.objects.volumes import data_folder
 from webhook.common.plans.catalog import PLANS, find_plan
 from webhook.common.plans.model import Plan
 from webhook.inject.mesh import original_probe
+from webhook.inject.pod_data import Declaration, PodData, has_other_storage, place_of
 from webhook.inject.record import InjectionRecord
 
+_BOOLEANS = {"true": True, "false": False}
 _OWN_HOOKS_FLAG = "--config-from"
 _REPLICATION_FIELDS = [plan.replication_field for plan in PLANS if plan.replication_field]
 
@@ -52,19 +53,12 @@ class ReadinessSource(Enum):
 class Protection:
     """What the manifest of a pod says about the data of its service."""
 
-    elects_leader: bool
-    stateless: bool
+    data: PodData
     readiness: ReadinessSource
     vouched: bool | None
     """The value of habitat.sh/checks-replication, or None if it is not set."""
     reads_replication_field: bool = False
     """Whether the readiness command reads the state of a known service's replication, as the one from `new` does."""
-
-    data_folder: str
-    has_data_volume: bool
-    """Whether a volume of the user's contains the data folder. The scratch volumes of the webhook do not count."""
-    has_persistent_data: bool
-    """Whether that volume outlives the pod."""
 
     package: str
     """The origin and the name of the package, as far as the pod shows them."""
@@ -73,38 +67,34 @@ class Protection:
     """Whether the Supervisor takes the hooks from a folder instead of the package."""
 
     @property
-    def is_leader_group_with_data(self) -> bool:
-        """Whether the pod belongs to a leader group that is not declared as stateless."""
-        return self.elects_leader and not self.stateless
+    def elects_leader(self) -> bool:
+        return self.data.declaration.elects_leader
 
     @property
-    def keeps_data(self) -> bool:
-        """Whether there is evidence of data: a volume for it, a check of replication, or a known package."""
-        checks_replication = self.elects_leader and self.replication() is ReplicationCheck.CHECKED
-        return not self.stateless and (self.has_data_volume or checks_replication or self.plan.is_database)
+    def stateless(self) -> bool:
+        return self.data.declaration.stateless is True
 
     @property
     def is_known_to_replicate(self) -> bool:
         """Whether followers would copy the leader. Any other readiness command may keep idle followers unready."""
         return self.reads_replication_field if self.vouched is None else self.vouched
 
-    @property
-    def needs_volume(self) -> bool:
-        """Whether the service presumably has data, which is lost with the pod."""
-        return (self.keeps_data or self.is_leader_group_with_data) and not self.has_persistent_data
-
     def replication(self, *, has_health_hook: bool | None = None) -> ReplicationCheck:
         """Return what Ready says about a follower. `has_health_hook` is None if the package's hooks are not known."""
-        if self.plan.defect and not self.has_own_hooks:
-            return ReplicationCheck.BROKEN
         asks_missing_hook = self.readiness is ReadinessSource.HEALTH_HOOK and has_health_hook is False
-        if self.vouched is False or self.readiness is ReadinessSource.NOTHING or asks_missing_hook:
-            return ReplicationCheck.UNCHECKED
-        return (
-            ReplicationCheck.CHECKED
-            if self.vouched or self.readiness is ReadinessSource.OWN_COMMAND
-            else ReplicationCheck.UNKNOWN
-        )
+        readiness = ReadinessSource.NOTHING if asks_missing_hook else self.readiness
+        return _replication(readiness, self.plan, vouched=self.vouched, has_own_hooks=self.has_own_hooks)
+
+
+def _replication(
+    readiness: ReadinessSource, plan: Plan, *, vouched: bool | None, has_own_hooks: bool
+) -> ReplicationCheck:
+    if plan.defect and not has_own_hooks:
+        return ReplicationCheck.BROKEN
+    if vouched is False or readiness is ReadinessSource.NOTHING:
+        return ReplicationCheck.UNCHECKED
+    is_checked = vouched or readiness is ReadinessSource.OWN_COMMAND
+    return ReplicationCheck.CHECKED if is_checked else ReplicationCheck.UNKNOWN
 
 
 def read_protection(pod: Mapping[str, Any], injection: InjectionRecord) -> Protection:
@@ -112,25 +102,30 @@ def read_protection(pod: Mapping[str, Any], injection: InjectionRecord) -> Prote
     annotations, labels = annotations_of(pod), mapping(mapping(pod, "metadata"), "labels")
     container: Mapping[str, Any] = next((c for c in containers_of(pod) if c.get("name") == injection.container), {})
     service = string(labels, PREFIX + "service")
-    folder = data_folder(service)
-    mount = mount_containing(container, folder)
-    is_scratch = mount.get("name") in injection.added.get("volumes", ()) and not is_persistent(pod, mount)
-    has_data_volume = bool(mount) and not mount.get("readOnly") and not is_scratch
     words = [word for field in ("command", "args") for word in sequence(container, field) if isinstance(word, str)]
     origin, version = _origin_and_version(service, words, string(container, "image"))
-    readiness = _readiness(pod, container, injection, service)
+    readiness, plan = _readiness(pod, container, injection, service), find_plan(f"{origin}/{service}", version)
+    vouched = _BOOLEANS.get(string(annotations, CHECKS_REPLICATION))
+    has_own_hooks = any(_OWN_HOOKS_FLAG in word for word in words)
+    elects_leader, folder = labels.get(PREFIX + "topology") == "leader", data_folder(service)
+    replication = _replication(readiness, plan, vouched=vouched, has_own_hooks=has_own_hooks)
+    data = PodData(
+        declaration=Declaration(_BOOLEANS.get(string(annotations, PREFIX + "stateless")), elects_leader),
+        folder=folder,
+        place=place_of(pod, container, folder, injection.added.get("volumes", ())),
+        has_other_storage=not plan.is_database and has_other_storage(pod, container),
+        is_database=plan.is_database,
+        is_cluster=plan.cluster is not None,
+        checks_replication=elects_leader and replication is ReplicationCheck.CHECKED,
+    )
     return Protection(
-        elects_leader=labels.get(PREFIX + "topology") == "leader",
-        stateless=annotations.get(PREFIX + "stateless") == "true",
+        data=data,
         readiness=readiness,
         reads_replication_field=readiness is ReadinessSource.OWN_COMMAND and _reads_replication_field(container),
-        vouched={"true": True, "false": False}.get(string(annotations, CHECKS_REPLICATION)),
-        data_folder=folder,
-        has_data_volume=has_data_volume,
-        has_persistent_data=has_data_volume and is_persistent(pod, mount),
+        vouched=vouched,
         package=f"{origin}/{service}" if origin else service,
-        plan=find_plan(f"{origin}/{service}", version),
-        has_own_hooks=any(_OWN_HOOKS_FLAG in word for word in words),
+        plan=plan,
+        has_own_hooks=has_own_hooks,
     )
 
 

@@ -33,10 +33,15 @@ class DataLocation:
 def data_location(reviewed: ReviewedWorkload) -> DataLocation | None:
     """Return where the data folder is stored, or None if it does not outlive the pod."""
     protection = reviewed.protection
-    if protection is None or not protection.has_persistent_data:
+    if protection is None or not protection.data.is_persistent:
         return None
-    mount = mount_containing(reviewed.injected_container, protection.data_folder)
-    below_mount = posixpath.relpath(protection.data_folder, "/" + string(mount, "mountPath"))
+    return location_of(reviewed, protection.data.folder)
+
+
+def location_of(reviewed: ReviewedWorkload, folder: str) -> DataLocation:
+    """Return where a folder that outlives the pod is stored."""
+    mount = mount_containing(reviewed.injected_container, folder)
+    below_mount = posixpath.relpath(folder, "/" + string(mount, "mountPath"))
     path = posixpath.normpath(posixpath.join(string(mount, "subPath") or string(mount, "subPathExpr"), below_mount))
     name = string(mount, "name")
     if name in reviewed.context.claim_templates:  # The names of its claims end in the ordinals of the pods.
@@ -74,7 +79,7 @@ def _check_shared_claim(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
     """
     overlaps = reviewed.workload.kind in KINDS_WITH_REPLICA_SETS and not recreates_pods(reviewed)
     protection = reviewed.protection if overlaps or (reviewed.replicas or 0) > 1 else None
-    if protection is None or not protection.keeps_data:
+    if protection is None or not protection.data.is_evident:
         return
     location = data_location(reviewed)
     if location and location.kind == CLAIM and "$(" not in location.path:  # A variable gives each pod its own folder.
@@ -83,7 +88,7 @@ def _check_shared_claim(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
 
 
 def _check_claim_retention(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
-    if deletes_data_when_scaled(reviewed) and reviewed.protection and reviewed.protection.keeps_data:
+    if deletes_data_when_scaled(reviewed) and reviewed.protection and reviewed.protection.data.is_evident:
         yield {}
 
 
@@ -92,7 +97,7 @@ def _check_copies_survive_rollout(reviewed: ReviewedWorkload) -> Iterator[dict[s
     if not (reviewed.has_leader_topology and reviewed.replicas):
         return
     protection = reviewed.protection
-    if protection is None or not protection.keeps_data or protection.has_persistent_data:
+    if protection is None or not protection.data.is_evident or protection.data.is_persistent:
         return
     if recreates_pods(reviewed):
         yield {"advice": "use the strategy RollingUpdate"}

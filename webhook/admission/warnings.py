@@ -235,7 +235,7 @@ def _check_gateway_token(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]
 def _replication(reviewed: ReviewedWorkload) -> ReplicationCheck | None:
     """Return what is known about replication, or None unless the pods are a leader group that may keep data."""
     protection = reviewed.protection if reviewed.has_leader_topology else None
-    return protection.replication() if protection and protection.is_leader_group_with_data else None
+    return protection.replication() if protection and protection.data.declaration.is_replicated else None
 
 
 def _check_replication(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
@@ -256,8 +256,8 @@ def _check_data_on_claim(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]
         isinstance(volume, dict) and volume.get("persistentVolumeClaim") for volume in volumes
     )
     protection = reviewed.protection if has_claim else None
-    if protection and protection.needs_volume:
-        yield {"folder": protection.data_folder}
+    if protection and protection.data.needs_volume:
+        yield {"folder": protection.data.folder}
 
 
 def _has_external_peers(reviewed: ReviewedWorkload, options: Options) -> bool:

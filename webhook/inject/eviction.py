@@ -14,6 +14,7 @@ from webhook.common.names.keys import EVICTABLE_VOLUMES
 from webhook.common.objects.raw import annotations_of, mapping, sequence, string
 from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.annotations.spec import SupervisorSpec
+from webhook.inject.pod_data import Declaration, PodData
 from webhook.inject.record import InjectionRecord
 from webhook.inject.volumes import Storage
 
@@ -47,11 +48,14 @@ def with_later_changes(
     return desired
 
 
-def is_exposed_to_karpenter(pod: Mapping[str, Any], record: InjectionRecord) -> bool:
+def is_exposed_to_karpenter(pod: Mapping[str, Any], record: InjectionRecord, data: PodData) -> bool:
     """Return whether an injected pod keeps the cluster autoscaler from deleting its data, but not Karpenter.
 
     The webhook does not add Karpenter's annotation, because that also keeps Karpenter from upgrading the node.
     """
+    has_only_copy = (data.declaration.has_data or data.is_expected) and not data.declaration.elects_leader
+    if data.is_persistent or not has_only_copy:
+        return False
     annotations, injected = annotations_of(pod), record.added.get("volumes", ())
     if annotations.get(_EVICTABLE_POD) == "true" or annotations.get(_DO_NOT_DISRUPT, "false") != "false":
         return False
@@ -63,10 +67,8 @@ def is_exposed_to_karpenter(pod: Mapping[str, Any], record: InjectionRecord) -> 
 
 
 def _data_volume(spec: SupervisorSpec, storage: Storage) -> str | None:
-    """Return the injected volume that contains the data folder of a service that is known to keep data."""
-    options = spec.options
-    keeps_data = options.topology == "leader" if options.stateless is None else not options.stateless
-    if keeps_data:
+    """Return the injected volume that contains the data folder of a service that declares data."""
+    if Declaration.of(spec.options).has_data:
         for path in (f"/hab/svc/{spec.service}/data", f"/hab/svc/{spec.service}", "/hab/svc"):
             if path in storage.mounts:
                 return str(storage.mounts[path]["name"])

@@ -21,6 +21,7 @@ from typing import Any, NamedTuple
 from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.keys import PREFIX
 from webhook.common.objects.raw import mapping, sequence
+from webhook.common.objects.volumes import READ_ONLY_KINDS
 from webhook.common.text import quote_value
 from webhook.inject.annotations.container import Mounts
 from webhook.inject.annotations.problems import ProblemCollector
@@ -44,7 +45,6 @@ SERVICE_USER = 42
 
 _KEY_CACHE_AND_PARENTS = ("/hab", "/hab/cache", KEY_CACHE)
 _LICENSES = "/hab/accepted-licenses"
-_READ_ONLY_KINDS = ("secret", "configMap", "projected", "downwardAPI", "image")
 _HOME = "/tmp"  # noqa: S108 -- a path in the container
 
 
@@ -194,7 +194,7 @@ def writable_volume(path: str, pod_spec: Mapping[str, Any], storage: Storage) ->
     if mount is None or mount.get("readOnly"):
         return None
     volume = _volume_of(mount, pod_spec, storage)
-    return volume if volume.keys().isdisjoint(_READ_ONLY_KINDS) else None
+    return volume if volume.keys().isdisjoint(READ_ONLY_KINDS) else None
 
 
 def _mount_for(path: str, storage: Storage) -> Mapping[str, Any] | None:

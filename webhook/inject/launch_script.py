@@ -27,6 +27,7 @@ from webhook.inject.annotations.spec import SupervisorSpec
 from webhook.inject.annotations.variables import escape_references
 from webhook.inject.annotations.wrapper import ENTRYPOINT
 from webhook.inject.image_files import Copy
+from webhook.inject.pod_data import Declaration
 from webhook.inject.scripts import Script
 from webhook.inject.shell import DEFAULT_PATH, SHOW_SHELL, Shell, find_shell
 from webhook.inject.target import Target
@@ -56,9 +57,9 @@ def prepare(
     container, options = target.container, spec.options
     if options.config_from_env:
         _check_container(spec, container, collector)
-    keeps_data = options.topology == "leader" and not options.stateless
+    is_replicated = Declaration.of(options).is_replicated
     on_volume = saved_state.must_discard(options, pod_spec, storage)
-    would_resume = keeps_data and on_volume
+    would_resume = is_replicated and on_volume
     waits = options.wait_for_ring == "true" and ring_wait.can_wait(
         spec, pod_spec, shell, storage, _obstacle(container, has_shell=bool(shell.path)), collector
     )
@@ -73,14 +74,14 @@ def prepare(
     files: list[Fields] = [
         {"path": "launch", "fieldRef": {"fieldPath": f"metadata.annotations['{LAUNCH_SCRIPT}']"}, "mode": 0o555}
     ]
-    if keeps_data and saved_state.has_own_shared_memory(container, pod_spec):
+    if is_replicated and saved_state.has_own_shared_memory(container, pod_spec):
         steps.append(saved_state.rejoin(f"/{SCRIPT_VOLUME}/labels", on_volume=on_volume))
         files.append({"path": "labels", "fieldRef": {"fieldPath": "metadata.labels"}})
     elif waits and (on_volume or saved_state.has_own_shared_memory(container, pod_spec)):
         steps.append(saved_state.keep_applied(on_volume=on_volume))
     else:
         steps += [saved_state.NEW_MEMBER] if on_volume else []
-        steps += [saved_state.report_shared_memory(collector)] if keeps_data else []
+        steps += [saved_state.report_shared_memory(collector)] if is_replicated else []
     if options.config_from_env:
         steps.append(config_script.step(spec.service))
     if waits:

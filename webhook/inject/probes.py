@@ -22,9 +22,9 @@ from webhook.inject import gateway_scripts, startup
 from webhook.inject.annotations.context import POD
 from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.annotations.spec import SupervisorSpec
-from webhook.inject.data_signs import may_have_data
 from webhook.inject.earlier import EarlierChoices
 from webhook.inject.patch import Patch, covers
+from webhook.inject.pod_data import may_have_data
 from webhook.inject.shell import DEFAULT_PATH, Shell
 from webhook.inject.startup import PROBE_TIMEOUT_SECONDS
 from webhook.inject.target import Target

@@ -124,6 +124,7 @@ def test_slow_pods_are_blamed_neither_on_their_node_nor_on_a_firewall(harness: H
         health = observe(harness, SPLIT, pods=pods, failed=dict.fromkeys((4, 5), ProbeError.SLOW))
         assert [finding.kind.code for finding in health_findings(RING, health, pods)] == ["SlowResponse"]
         clock.now += 120
+    assert list(health_findings(RING, observe(harness, WHOLE, pods=pods), pods)) == []  # They have CPU time again.
 
 
 @pytest.mark.parametrize(("slow_seconds", "is_lost"), [(0, True), (300, False)], ids=["node dies", "hang ends"])

@@ -11,11 +11,11 @@ DATABASE = {"topology": "leader", "data_claim": "data"}
 POLICY = "{apiVersion: policy.habitat.sh/v1, kind: Policy, rules: [{name: all, defaults: {org: acme}}]}"
 
 
-def messages(api, pod, defaults) -> list[str]:
+def messages(api, pod, defaults, others=()) -> list[str]:
     annotations = {f"default.habitat.sh/{option}": value for option, value in defaults.items()}
     labels = {"habitat.sh/injection": "enabled"}
     api["namespaces/shop"] = {"metadata": {"name": "shop", "labels": labels, "annotations": annotations}}
-    api["shop/pods"], api["shop/pods/db"] = [pod], pod
+    api["shop/pods"] = [pod, *others]
     return [f["message"] for f in api.json("status")["findings"] if f["code"] == "DefaultMovesGroup"]
 
 
@@ -25,6 +25,14 @@ def test_status_names_the_default_that_would_move_a_group(api, deployments, opti
     api["deployments"] = deployments
     [message] = messages(api, stored(injected_pod("db", **DATABASE)), {option: value})
     assert f"has changed habitat.sh/{option}, so" in message
+    assert messages(api, stored(injected_pod("db", **DATABASE)), {}) == []
+
+
+def test_status_examines_every_workload_without_a_request_for_each(api):
+    api["deployments"] = [webhook_deployment()]
+    first, *others = (stored(injected_pod(f"db-{number}", **DATABASE)) for number in range(150))
+    assert len(messages(api, first, {"ring": "other"}, others)) == 150
+    assert [path for path, _ in api.requests if "/pods/" in path and not path.endswith("/log")] == []
 
 
 @pytest.mark.parametrize(

@@ -80,7 +80,6 @@ QUIET = {
     "a stateless group": (STANDALONE | {"topology": "leader", "stateless": "true"}, {"spec": {}}),
     "a web server": (STANDALONE | {"service": "web"}, {"spec": {}}),
     "a volume of the node": ({}, {"spec": {"volumes": [{"name": "data", "hostPath": {"path": "/data"}}]}}),
-    "the advised command": ({"ready_port": "80"}, {"command": ["/init.sh"]}),
 }
 
 
@@ -92,6 +91,39 @@ def test_hazard_has_one_note_for_all_of_its_pods(options, fields, code, words):
     assert words in found[code]
 
 
+OWN_MEMORY = {"hostIPC": True, "volumes": [*CLAIM["volumes"], {"name": "shm", "emptyDir": {"medium": "Memory"}}]}
+CURES = [
+    ("no volume", {"data_volume": "data"}, {"spec": CLAIM}),
+    ("a single Redis without one", {"stateless": "true"}, {}),
+    ("nor an etcd", {"data_volume": "data"}, {"spec": CLAIM}),
+    ("only snapshots", {}, {"summary": FENCED}),
+    ("no known shell", {}, {"command": ["/init.sh"]}),
+    ("shared /dev/shm", {}, {"spec": OWN_MEMORY, "volumeMounts": [{"name": "shm", "mountPath": "/dev/shm"}]}),
+    *(
+        (hazard, declaration, {})
+        for hazard in ("a guess", "passive followers")
+        for declaration in ({"checks_replication": "true"}, {"checks_replication": "false"}, {"stateless": "true"})
+    ),
+    ("no appointment", {"leader_appointment": None}, {}),
+    ("an external ring", {"peer": None}, {}),
+    ("Redis needs no follower", {}, {"summary": FENCED}),
+    ("asynchronous PostgreSQL", {}, {"record": replace(IN_SYNC, synchronous=True)}),
+    ("a suitability hook", {}, {"summary": GroupSummary()}),
+    ("no restart delay", {"restart_delay": "10"}, {}),
+]
+"""What the manifest or the controller's report has after the user has followed the advice for each hazard."""
+
+
+@pytest.mark.parametrize(("hazard", "new_options", "new_fields"), CURES, ids=[cure[0] for cure in CURES])
+def test_note_ends_when_its_advice_is_followed(hazard, new_options, new_fields):
+    options, fields, _, _ = HAZARDS[hazard]
+    assert notes(options | new_options, **fields | new_fields) == {}
+
+
+def test_each_hazard_has_a_cure():
+    assert {hazard for hazard, _, _ in CURES} == set(HAZARDS)
+
+
 @pytest.mark.parametrize(("options", "fields"), QUIET.values(), ids=QUIET)
 def test_group_that_meets_the_conditions_has_no_note(options, fields):
     assert notes(options, **fields) == {}
@@ -101,6 +133,8 @@ def test_liveness_probe_of_an_earlier_release_is_noted_only_in_a_pod_with_data(m
     monkeypatch.setattr(probes, "may_have_data", lambda *_: False)
     assert list(notes()) == ["ShortLivenessProbe"]
     assert notes(STANDALONE | {"service": "web"}, spec={}) == {}
+    monkeypatch.undo()  # The pods are replaced.
+    assert notes() == {}
 
 
 LOGS = {"spec": CLAIM, "volumeMounts": [{"name": "data", "mountPath": "/logs"}]}

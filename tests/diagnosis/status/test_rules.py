@@ -351,3 +351,8 @@ def test_report_names_the_pods_that_may_lack_applied_values(reported, named) -> 
     notes = [finding for finding in findings if finding.kind.code == "MayLackAppliedValues"]
     assert [name for note in notes for name in note.pods] == [f"{RING.namespace}/{name}" for name in named]
     assert sum("wait-for-ring" in finding.advice for finding in findings) == 1
+
+    waiting = [with_fields(member, waits_for_ring=True) for member in pods]
+    for members, state in (waiting, health), (pods, RingHealth(members=5)):  # These are the two cures.
+        after = report(*members, services=[with_ring_state(service.desired_service(RING), to_text(state))])
+        assert "MayLackAppliedValues" not in [finding.kind.code for finding in after.all_findings]

@@ -1,9 +1,12 @@
 """What `new` says about the data of a package that it does not know."""
 
+import re
+
 import pytest
 
-from tests.packages.generator.test_new_clustered import DATA, VAR, api, new
+from tests.packages.generator.test_new_clustered import DATA, VAR, api, keeps_var, new
 from webhook.packages.images.habitat.data_hints import template_with_data_in_var
+from webhook.packages.images.habitat.description import uses_data_folder
 
 __all__ = ["api", "new"]
 
@@ -56,3 +59,71 @@ def test_first_note_says_whether_replicas_can_share_their_data(options, template
 @pytest.mark.parametrize("options", ["--replicas=3", "--storage=1Gi", "--storage=1Gi --topology=leader"])
 def test_workload_without_separate_data_gets_no_such_note(options, new):
     assert SEPARATE not in new("acme/ledger", *options.split(), template="").notes
+
+
+@pytest.mark.parametrize(
+    ("hook", "is_used"),
+    [
+        (f'debug "pkg.svc_data_path = {DATA}"', False),
+        (f"  echo Starting in {DATA} >&2", False),
+        (f'echo "dir {DATA}" >> server.conf', True),
+        (f'echo "dir {DATA}" | server -', True),
+        (f'echo "dir {DATA}\nport 80" > server.conf', True),
+        (f'{{\n  echo "dir {DATA}"\n}} > server.conf', True),
+        (f'echo "found $(ls {DATA})"', True),
+        (f'echo "{DATA}/db"', True),
+        (f"debug = {DATA}", True),
+    ],
+)
+def test_path_that_is_only_printed_is_no_sign_of_data(hook, is_used):
+    assert uses_data_folder(hook, "ledger") is is_used
+
+
+def test_note_for_a_server_with_its_home_in_var_leads_to_a_volume_that_keeps_it(new, api):
+    template = f'\ndebug "data = {DATA}"\nexport TOMCAT_HOME="{VAR}/tc"'
+    assert "add --storage SIZE --keep-var" in new("acme/ledger", template=template).apply(api).notes
+    assert keeps_var(new("acme/ledger", "--storage=1Gi", "--keep-var", template=template))
+
+
+def test_development_mode_has_the_first_note_and_none_about_loopback(new):
+    def notes(*flags):
+        return new("core/vault", '--config=bind = "127.0.0.1"', *flags).notes
+
+    assert "--config 'dev.mode = false' and --storage SIZE" in notes("--config=dev.mode = true").splitlines()[0]
+    in_memory, on_disk = (notes("--storage=1Gi", f"--config=dev.mode = {mode}") for mode in ("true", "false"))
+    assert ["in memory" in in_memory, "loopback" in in_memory] == [True, False]
+    assert ["in memory" in on_disk, "loopback" in on_disk] == [False, True]
+
+
+@pytest.mark.parametrize(
+    ("setting", "is_noted"),
+    [
+        ('root_password = "x"', True),
+        ('rootpw = "x"', True),
+        ('api.authToken = "x"', True),
+        ('root_password = ""', False),
+        ("require_password = true", False),
+        ('password_file = "/etc/x"', False),
+        ('proxy_pass = "http://web"', False),
+    ],
+)
+def test_password_of_any_package_gets_the_note_about_the_gateway(setting, is_noted, new):
+    printed = new("acme/ledger", f"--config={setting}")
+    assert ("Supervisor's gateway" in printed.notes, "gateway-auth" in printed.text) == (is_noted, False)
+
+
+def test_note_about_an_annotation_ends_when_a_default_has_its_value(new, api):
+    def advice():
+        return re.findall(r"add the annotation habitat\.sh/(\S+:)", new("acme/ledger", '--config=password = "x"').notes)
+
+    assert advice() == ["gateway-auth:", "config-update:"]
+    defaults = {"default.habitat.sh/gateway-auth": "managed", "default.habitat.sh/config-update": "rollout"}
+    api["namespaces/shop"]["metadata"]["annotations"] = defaults
+    assert advice() == []
+
+
+def test_note_about_omitted_settings_comes_first_and_says_how_to_keep_them(new, api):
+    new("acme/ledger", "--storage=1Gi", "--config=a = 1", "--config=b = 2").apply(api)
+    first, *_, last = new("acme/ledger", "--storage=1Gi", "--config=c = 3").notes.splitlines()
+    assert first.endswith("a, b from the settings of the running workload: to keep a setting, repeat it with --config")
+    assert "config-update" in last

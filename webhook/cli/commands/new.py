@@ -19,7 +19,7 @@ from webhook.common.runtime.errors import CommandError
 from webhook.common.runtime.terminal import echo_data, note, warn
 from webhook.common.text import PROGRAM, escape_controls, list_names, quote_value
 from webhook.diagnosis.cluster.existing_workload import read_existing, read_objects
-from webhook.diagnosis.cluster.preflight import preflight_warnings
+from webhook.diagnosis.cluster.preflight import check_namespace
 from webhook.inject.annotations.kinds import BIND, GROUP, OBJECT
 from webhook.inject.decide import INJECTION_LABEL
 from webhook.packages.generator.clustered import DEFAULT_STORAGE
@@ -40,7 +40,7 @@ from webhook.packages.generator.model import (
     WorkloadOptions,
     setup_of,
 )
-from webhook.packages.generator.notes import remaining_steps
+from webhook.packages.generator.notes import Preflight, all_notes
 from webhook.packages.generator.supervisor import restart_delay_obstacle
 from webhook.packages.images.building.build import release_tag
 from webhook.packages.images.habitat.builder_client import BuilderError
@@ -152,7 +152,7 @@ Exit status:
     multiple=True,
     callback=parsed_by(parse_config),
     metavar="TOML",
-    help="Override a default setting of the package. Can be repeated.",
+    help="Override a default setting of the package. Can be repeated. A later run without it removes the setting.",
 )
 @click.option(
     "--secret",
@@ -190,7 +190,8 @@ def new(*, defaults: bool, force: bool, offline: bool, **values: Any) -> None:
 
     Ports, binds, and the default configuration come from the package. Comments in the manifest say what is left to fill
     in. A leader group of a known public package gets its readiness command, its settings, and a Secret with passwords.
-    If the workload runs already, it keeps its passwords, its configuration, its choice of hooks, and your additions.
+    If the workload runs already, it keeps its passwords, its choice of hooks, and your edits in the cluster. It loses a
+    setting whose --config you omit, so repeat each --config in every run.
     Notes name each live value that the manifest changes, and a warning says if its release is older.
     The command creates nothing in the cluster, and builds no image: use `habitat-webhook image` for that.
     """
@@ -225,16 +226,15 @@ def new(*, defaults: bool, force: bool, offline: bool, **values: Any) -> None:
             obstacle = restart_delay_obstacle(description, workload.image, _supervisor_sources(package_flags))
         workload = replace(workload, restart_delay_obstacle=obstacle)
     manifest = generate(description, workload, existing, partial(read_objects, kubeconfig, context, existing.namespace))
-    description, workload, text = manifest.description, manifest.workload, manifest.text
-    echo_data(text, nl=False)
-    warn(*downgrade_warnings(workload, existing.workload))
+    echo_data(manifest.text, nl=False)
+    warn(*downgrade_warnings(manifest.workload, existing.workload))
     note(*package_notes)
     try:
-        cluster_notes = () if offline else tuple(preflight_warnings(text, workload.namespace, kubeconfig, context))
+        preflight = Preflight(is_offline=True) if offline else check_namespace(manifest, kubeconfig, context)
     except CommandError as error:
-        cluster_notes = (error.message, f"the namespace needs the label {INJECTION_LABEL}=enabled")
-        offline = True
-    note(*remaining_steps(description, workload, existing, is_offline=offline), *manifest.edit_notes, *cluster_notes)
+        warnings = (error.message, f"the namespace needs the label {INJECTION_LABEL}=enabled")
+        preflight = Preflight(warnings, is_offline=True)
+    note(*all_notes(manifest, existing, preflight))
 
 
 def _read_existing(

@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 import posixpath
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from webhook.common.objects.raw import mapping, sequence, string
 
-_EPHEMERAL = ("emptyDir", "ephemeral", "configMap", "secret", "downwardAPI", "projected", "image", "gitRepo")
+READ_ONLY_KINDS = ("configMap", "secret", "downwardAPI", "projected", "image")
+"""The kubelet mounts these volumes read-only, whatever the mount says."""
+
+_EPHEMERAL = ("emptyDir", "ephemeral", "gitRepo", *READ_ONLY_KINDS)
+_CLAIM_TEMPLATE: Mapping[str, Any] = {"name": "", "persistentVolumeClaim": {}}
 
 
 def data_folder(service: str) -> str:
@@ -27,10 +31,15 @@ def outlives_pod(pod: Mapping[str, Any], container: Mapping[str, Any], folder: s
     return bool(mount) and is_persistent(pod, mount)
 
 
-def has_persistent_mount(pod: Mapping[str, Any], container: Mapping[str, Any]) -> bool:
-    """Return whether a container can write to any volume that outlives its pod."""
-    writable = {mount.get("name") for mount in sequence(container, "volumeMounts") if not mount.get("readOnly")}
-    return bool(writable) and not writable <= {v.get("name") for v in _volumes(pod) if _is_ephemeral(v)}
+def writable_mounts(
+    pod: Mapping[str, Any], mounts: Sequence[Mapping[str, Any]]
+) -> Iterator[tuple[Mapping[str, Any], Mapping[str, Any]]]:
+    """Yield those of some mounts to which a container can write, each with its volume."""
+    volumes = {volume.get("name"): volume for volume in _volumes(pod)} if mounts else {}
+    for mount in mounts:
+        volume = volumes.get(mount.get("name"), _CLAIM_TEMPLATE)
+        if not (mount.get("readOnly") or _is_read_only(volume)):
+            yield mount, volume
 
 
 def mount_containing(container: Mapping[str, Any], folder: str) -> Mapping[str, Any]:
@@ -48,12 +57,18 @@ def is_persistent(pod: Mapping[str, Any], mount: Mapping[str, Any]) -> bool:
 
     A name that the pod does not declare is a StatefulSet's claim template. A volume without a source is an emptyDir.
     """
-    return not any(volume.get("name") == mount.get("name") and _is_ephemeral(volume) for volume in _volumes(pod))
+    return not any(volume.get("name") == mount.get("name") and is_ephemeral(volume) for volume in _volumes(pod))
 
 
 def _volumes(pod: Mapping[str, Any]) -> Sequence[Any]:
     return sequence(mapping(pod, "spec"), "volumes")
 
 
-def _is_ephemeral(volume: Mapping[str, Any]) -> bool:
+def _is_read_only(volume: Mapping[str, Any]) -> bool:
+    sources = ((kind, source) for kind, source in volume.items() if isinstance(source, dict))
+    return any(kind in READ_ONLY_KINDS or source.get("readOnly") is True for kind, source in sources)
+
+
+def is_ephemeral(volume: Mapping[str, Any]) -> bool:
+    """Return whether a volume ends with its pod."""
     return len(volume) == 1 or any(volume.get(source) is not None for source in _EPHEMERAL)

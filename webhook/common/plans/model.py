@@ -201,6 +201,12 @@ class Plan(_Table, frozen=True, kw_only=True):
     """The seconds that the service needs to stop, in a cluster or with the presets for new workloads."""
     run_hook_lacks_exec: bool = False
     """Whether the run hook dies of its signal, while the service is still stopping. It turns on RunHookWithoutExec."""
+    runs_as_root: bool = False
+    """Whether the service keeps the privileges of a pod that starts as root. It turns off the warnings about those."""
+    must_own_data: bool = False
+    """Whether its hooks fail on a volume that belongs to root. Other known plans get no init container for that."""
+    development_mode: str = ""
+    """The boolean setting with which the service keeps its data in memory, and listens on all addresses."""
     data_in_var: str = ""
     """The folder of the service that has its data, if that is not its data folder. It turns on DataInVar."""
     data_variable: str = ""

@@ -3,15 +3,14 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
-from itertools import islice
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any
 
 from webhook.admission.policy.reader import PolicyError
 from webhook.common.findings.model import Finding
 from webhook.common.findings.ring_codes import RingCode
 from webhook.common.kube.client import Client
 from webhook.common.kube.errors import none_on_status
-from webhook.common.kube.paths import path_to
 from webhook.common.names.keys import PREFIX
 from webhook.common.objects.owners import Workload
 from webhook.common.text import join_names
@@ -19,12 +18,9 @@ from webhook.diagnosis.check.snapshot import ClusterSnapshot
 from webhook.diagnosis.explain.explanation import injected_today
 from webhook.diagnosis.explain.installation_context import DEFAULT_INSTALLATION, InstallationContext
 from webhook.diagnosis.moved_groups import moving_options
-from webhook.diagnosis.queries import read_namespace
+from webhook.diagnosis.queries import collection_path, list_objects, read_namespace
 from webhook.inject.namespaces import Namespace
-from webhook.rings.core.pods import RingPod, full_name
-
-_MAX_WORKLOADS = 100
-"""Each costs one request. `doctor` examines all of them."""
+from webhook.rings.core.pods import SELECTOR, RingPod, full_name
 
 
 def moved_group_findings(client: Client, pods: Iterable[RingPod]) -> Iterator[Finding]:
@@ -32,32 +28,30 @@ def moved_group_findings(client: Client, pods: Iterable[RingPod]) -> Iterator[Fi
 
     For a user who may not read the policy, only the options with a default of the namespace are known.
     """
-    workloads: dict[Workload, list[RingPod]] = defaultdict(list)
+    by_namespace: dict[str, dict[Workload, list[RingPod]]] = defaultdict(lambda: defaultdict(list))
     for pod in pods:
         if pod.keeps_data and not pod.terminating_or_finished:
-            workloads[pod.workload].append(pod)
-    installation = _read_installation(client) if workloads else None
-    namespaces: dict[str, Namespace | None] = {}
-    for workload, members in islice(sorted(workloads.items()), _MAX_WORKLOADS):
-        oldest = min(members, key=lambda pod: pod.created)
-        if oldest.namespace not in namespaces:
-            namespaces[oldest.namespace] = _read_namespace(client, oldest.namespace)
-        namespace = namespaces[oldest.namespace]
-        if namespace and (options := _changed_options(client, oldest, namespace, installation)):
-            names = join_names([PREFIX + option for option in options])
-            message = f"a default or the policy has changed {names}, so its new pods would not get its data"
-            affected = tuple(map(full_name, members))
-            yield Finding(RingCode.DEFAULT_MOVES_GROUP, message, affected, str(workload), oldest.namespace)
+            by_namespace[pod.namespace][pod.workload].append(pod)
+    installation = _read_installation(client) if by_namespace else None
+    for name, workloads in sorted(by_namespace.items()):
+        if namespace := _read_namespace(client, name):
+            oldest = {min(members, key=lambda pod: pod.created).uid: members for members in workloads.values()}
+            # The report keeps only a few fields of each pod.
+            for raw in list_objects(client, collection_path("/api/v1", "pods", name), SELECTOR):
+                members = oldest.get(raw["metadata"].get("uid"))
+                if members and (options := _changed_options(raw, namespace, installation)):
+                    yield _finding(members, options)
 
 
-def _changed_options(
-    client: Client, pod: RingPod, namespace: Namespace, installation: InstallationContext | None
-) -> list[str]:
-    path = path_to("/api/v1/namespaces", pod.namespace, "pods", pod.name)
-    raw = none_on_status(lambda: client.get(path), 403, 404)
-    if raw is None:
-        return []
-    context = (installation or DEFAULT_INSTALLATION).webhook_context(pod.namespace, namespace, raw)
+def _finding(pods: Sequence[RingPod], options: Sequence[str]) -> Finding:
+    names = join_names([PREFIX + option for option in options])
+    message = f"a default or the policy has changed {names}, so its new pods would not get its data"
+    affected = tuple(map(full_name, pods))
+    return Finding(RingCode.DEFAULT_MOVES_GROUP, message, affected, str(pods[0].workload), pods[0].namespace)
+
+
+def _changed_options(raw: dict[str, Any], namespace: Namespace, installation: InstallationContext | None) -> list[str]:
+    context = (installation or DEFAULT_INSTALLATION).webhook_context(namespace.name, namespace, raw)
     options = moving_options(raw, injected_today(raw, context))
     return [option for option in options if installation or option in namespace.defaults]
 

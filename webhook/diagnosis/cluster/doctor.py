@@ -131,7 +131,7 @@ def _ring_findings(client: Client, namespace: str, installation: Installation, r
     """Return the findings of `status`, except for those that are declared as STATUS_ONLY."""
     shared = installation.context.settings.shared_rings
     cluster = RingReader(client, RingOptions(namespace=namespace, all_namespaces=not namespace, shared=shared))
-    ring_report = cluster.report(cluster.read())
+    ring_report = cluster.report(cluster.read(), with_defaults=False)
     if any(status.budgets_unchecked for status in ring_report.rings):
         report.unchecked.append("the PodDisruptionBudgets of leader groups: they could not be listed")
     if ring_report.refusals_unchecked:

@@ -29,7 +29,7 @@ from webhook.diagnosis.status.startup import (
     may_lack_shell,
 )
 from webhook.rings.core.pods import RingPod
-from webhook.rings.observation.crash_loops import STABLE_SECONDS
+from webhook.rings.observation.crash_loops import MIN_CRASHES, STABLE_SECONDS
 
 MAX_LOGS = 20
 """The maximum number of logs per report. Pods of one workload that exit with the same code share one log."""
@@ -41,6 +41,8 @@ _MAX_OUTAGE_LINES = 2000
 
 _MAX_BYTES = 256 * 1024
 """This grows with the number of lines, because the kubelet drops the newest lines of a response that is too long."""
+
+_START_BYTES = 64 * 1024
 
 _TIMEOUT_SECONDS = 5.0
 """The timeout for one log, which the API server fetches from the node."""
@@ -133,18 +135,28 @@ class PodLogs:
         stale = [key for key in needed if key not in cache]
         if stale:
             with ThreadPoolExecutor(_MAX_PARALLEL_READS) as executor:
-                logs = executor.map(lambda key: self._read_tail(needed[key]), stale)
+                logs = executor.map(lambda key: self._read(needed[key]), stale)
                 cache |= {key: (now, log) for key, log in zip(stale, logs, strict=True)}
         self._cache = cache
 
-    def _read_tail(self, request: _LogRequest) -> Log:
-        max_bytes = _MAX_BYTES * request.lines // _MAX_LINES
+    def _read(self, request: _LogRequest) -> Log:
+        log = self._read_part(request, request.lines, _MAX_BYTES * request.lines // _MAX_LINES)
+        if isinstance(log, LogUnavailable) or log.complete or log.failed_init or len(log.crashes) < MIN_CRASHES:
+            return log
+        # A crash loop soon buries the failure of an init hook that has caused it.
+        start = self._read_part(request, None, _START_BYTES)
+        if isinstance(start, ServiceLog) and start.crashes and start.crashes[-1].hook == "run":
+            return replace(log, failed_init=start.failed_init)
+        return log
+
+    def _read_part(self, request: _LogRequest, last_lines: int | None, max_bytes: int) -> Log:
+        """Read the last lines of a log, or else its start."""
         try:
             text = self._client.log(
                 request.pod.path,
                 request.container,
                 previous=request.previous,
-                lines=request.lines,
+                lines=last_lines,
                 max_bytes=max_bytes,
                 seconds=_TIMEOUT_SECONDS,
                 timestamps=True,

@@ -26,25 +26,27 @@ from webhook.inject.decide import INJECTION_LABEL
 from webhook.inject.namespaces import Namespace
 from webhook.inject.reasons import Reason
 from webhook.inject.workloads import KubeObject
+from webhook.packages.generator.generate import Manifest
+from webhook.packages.generator.notes import Preflight
 from webhook.rings.core.pod_parser import ring_pod
 
 _NOT_ENABLED = (Reason.NAMESPACE_NOT_ENABLED.code, Reason.NAMESPACE_DISABLED.code)
 
 
-def preflight_warnings(manifest: str, namespace: str, kubeconfig: Path | None, context: str) -> Iterator[str]:
-    """Yield a message for everything that would keep the pods of a new workload from running as intended.
+def check_namespace(manifest: Manifest, kubeconfig: Path | None, context: str) -> Preflight:
+    """Return the options that the pods would get, and everything that would keep them from running as intended.
 
-    The first document of `manifest` is the Deployment or StatefulSet. An empty `namespace` means that of the context.
     Raises CommandError if the cluster cannot be read.
     """
-    workload = parse(manifest, "the manifest", [])[0].value
+    workload, namespace = parse(manifest.text, "the manifest", [])[0].value, manifest.workload.namespace
+    warnings: list[str] = []
     with connect(kubeconfig, context, "; or use --offline") as client:
         name = namespace or client.namespace
         kubectl = command("kubectl{}", connection_arguments(kubeconfig, context))
         with api_errors(client, f"get namespace {name}", "; or use --offline"):
             raw = none_on_status(lambda: read_namespace(client, name), 404)
         if raw is None:
-            yield f"there is no namespace {name}: " + command("{} create namespace {}", kubectl, name)
+            warnings.append(f"there is no namespace {name}: " + command("{} create namespace {}", kubectl, name))
         target = Namespace(name, {NAME_LABEL: name}, {}) if raw is None else Namespace.from_object(raw)
         installation = read_installation(client, name, assume_defaults=True)
         template = workload["spec"]["template"]
@@ -54,19 +56,21 @@ def preflight_warnings(manifest: str, namespace: str, kubeconfig: Path | None, c
         explanation = explain(subject, installation.entries, installation.context, target)
         if explanation.code in _NOT_ENABLED:
             label = command("{} label namespace {} {}=enabled --overwrite", kubectl, name, INJECTION_LABEL)
-            yield f"namespace {name} is not enabled for injection, so the annotations have no effect: {label}"
+            warnings.append(
+                f"namespace {name} is not enabled for injection, so the annotations have no effect: {label}"
+            )
             enabled = replace(target, labels={**target.labels, INJECTION_LABEL: "enabled"})
             explanation = explain(subject, installation.entries, installation.context, enabled)
         if explanation.result is not Result.INJECTED:
-            yield escape_controls(
-                f"the pods are not injected in namespace {name}: {explanation.message} {explanation.advice}".rstrip()
-            )
-        yield from (*explanation.problems, *explanation.warnings)
+            message = f"the pods are not injected in namespace {name}: {explanation.message} {explanation.advice}"
+            warnings.append(escape_controls(message.rstrip()))
+        warnings += (*explanation.problems, *explanation.warnings)
         is_restricted = template["spec"].get("securityContext", {}).get("runAsNonRoot")
         if target.labels.get(ENFORCE_LABEL) == "restricted" and not is_restricted:
-            yield f"namespace {name} enforces the Pod Security Standard restricted: add --restricted"
+            warnings.append(f"namespace {name} enforces the Pod Security Standard restricted: add --restricted")
         if spec := explanation.outcome.spec if explanation.outcome else None:
-            yield from _check_group(client, source, spec, name)
+            warnings[:0] = _check_group(client, source, spec, name)
+    return Preflight(warnings, spec.options if spec else None)
 
 
 def _check_group(client: Client, workload: KubeObject, spec: SupervisorSpec, namespace: str) -> Iterator[str]:

@@ -112,8 +112,11 @@ class RingReader:
             services = map(leader_services.projection, list_objects(self.client, self.path("services")))
             return RingObjects(unique_pods(pods), list(filter(None, services)))
 
-    def report(self, objects: RingObjects, *, with_evidence: bool = True) -> RingReport:
-        """Build the report on these objects. With `with_evidence`, also read logs, Events and disruption budgets."""
+    def report(self, objects: RingObjects, *, with_evidence: bool = True, with_defaults: bool = True) -> RingReport:
+        """Build the report on these objects.
+
+        With `with_evidence`, also read logs, Events and disruption budgets. `with_defaults` then reads the pods again.
+        """
         pods = [pod.member for pod in objects.pods]
         uncertain = rings_with_unknown_peers(pods, self.scope)
         elsewhere = frozenset(ring for ring in uncertain if self._has_members_elsewhere(ring))
@@ -126,7 +129,9 @@ class RingReader:
         report = build_report(pods, objects.services, secrets, scope, evidence)
         labels = {full_name(pod.member): pod.safeguards.labels for pod in objects.pods if pod.safeguards}
         failed_creates = failed_create_findings(refusals.creates, pods, evidence.now)
-        moved: list[Finding] = self._cached("defaults", lambda: list(moved_group_findings(self.client, pods)), [])
+        moved: list[Finding] = []
+        if with_defaults:
+            moved = self._cached("defaults", lambda: list(moved_group_findings(self.client, pods)), moved)
         report = replace(
             report,
             rings=tuple(with_policy_names(ring, labels, self._network_policies) for ring in report.rings),

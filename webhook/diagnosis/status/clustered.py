@@ -64,6 +64,6 @@ def _problems(pod: RingPod, safeguards: Safeguards, services: MembersServices, s
         yield RingCode.MEMBER_COUNT_DIFFERS, f"{pod.owner.name} has {pluralize(size, 'pod')}, but {listed}{effect}"
     if clustering.defect and size > 1:
         yield RingCode.CLUSTER_PLAN_FAILS, clustering.describe_defect(protection.package)
-    if clustering.lost_folder and protection.has_persistent_data:
+    if clustering.lost_folder and protection.data.is_persistent:
         message = f"{protection.package} keeps its data in {clustering.lost_folder}, which is lost with the pod"
         yield RingCode.DATA_IN_VAR, message

@@ -14,7 +14,6 @@ from webhook.common.findings.links import DOCS_URL
 from webhook.common.findings.model import Finding
 from webhook.common.findings.ring_codes import RingCode
 from webhook.common.names.keys import PREFIX
-from webhook.common.objects.volumes import data_folder
 from webhook.common.text import join_names
 from webhook.diagnosis.status.safeguards import Safeguards
 from webhook.rings.core.pods import RingPod, full_name
@@ -60,28 +59,25 @@ def data_findings(
 
 
 def _check_volume(group: DataGroup, pod: RingPod, guards: Safeguards) -> Iterator[_Hazard]:
-    protection, folder = guards.protection, data_folder(group.name.partition(".")[0])
-    if pod.data_volume and pod.data_volume.claim:
-        if protection.needs_volume:
-            message = f"no claim is mounted at {folder}, so the data that {group.name} keeps there is lost with the pod"
-            yield RingCode.DATA_NOT_ON_CLAIM, message, ""
-        return
-    plan = protection.plan
-    has_data = protection.elects_leader or plan.is_database or plan.cluster or guards.clustering.lost_folder
-    if has_data and not guards.has_persistent_volume:
+    data, has_claim = guards.protection.data, bool(pod.data_volume and pod.data_volume.claim)
+    if has_claim and data.needs_volume:
+        message = (
+            f"no claim is mounted at {data.folder}, so the data that {group.name} keeps there is lost with the pod"
+        )
+        yield RingCode.DATA_NOT_ON_CLAIM, message, ""
+    elif (data.is_usual or guards.clustering.lost_folder) and not data.may_persist:
         yield RingCode.NO_DATA_VOLUME, f"no persistent volume keeps the data of {group.name}", ""
 
 
 def _check_format(group: DataGroup, _pod: RingPod, guards: Safeguards) -> Iterator[_Hazard]:
     durable = guards.protection.plan.durable_format
-    if durable and guards.protection.has_persistent_data and group.summary and group.summary.lacks_append_only_file:
+    if durable and guards.protection.data.is_persistent and group.summary and group.summary.lacks_append_only_file:
         message = f"{group.name} runs without {durable.path}, so a power failure loses {durable.loss}"
         yield RingCode.NO_APPEND_ONLY_FILE, message, ""
 
 
 def _check_liveness_probe(group: DataGroup, pod: RingPod, guards: Safeguards) -> Iterator[_Hazard]:
-    has_data = pod.keeps_data or pod.has_leader_topology or guards.protection.plan.cluster
-    if has_data and guards.has_short_liveness_probe:
+    if guards.protection.data.is_expected and guards.has_short_liveness_probe:
         message = f"the injected liveness probe restarts {group.name} if it lacks CPU time for a minute or less"
         yield RingCode.SHORT_LIVENESS_PROBE, message, _replace_pods(group, pod, guards)
 
@@ -119,11 +115,11 @@ def _survives_rollout(group: DataGroup, guards: Safeguards) -> bool:
     if protection.elects_leader and len(group.pods) > 1:
         is_appointed = all(pod.controller_picks_leader and pod.ring for pod in group.pods)
         return is_appointed and protection.replication() is ReplicationCheck.CHECKED
-    return protection.has_persistent_data and not guards.clustering.lost_folder
+    return protection.data.is_persistent and not guards.clustering.lost_folder
 
 
 def _check_declaration(group: DataGroup, pod: RingPod, guards: Safeguards) -> Iterator[_Hazard]:
-    if group.record.followers is Followers.PASSIVE and not pod.replicates:
+    if group.record.followers is Followers.PASSIVE and not pod.replicates and guards.protection.vouched is None:
         message = f"no follower of {group.name} has become Ready, so any of them may lead, even without the data"
         yield RingCode.REPLICATION_NOT_DECLARED, message, ""
     elif _is_only_guessed(guards.protection) and len(group.pods) > 1:

@@ -9,16 +9,20 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 
 from webhook.common.commands import command
-from webhook.common.findings.model import Finding
+from webhook.common.findings.model import Finding, Severity
 from webhook.common.findings.ring_codes import RingCode
 from webhook.common.text import join_names
 from webhook.diagnosis.status.budgets import ALWAYS_ALLOW, UNREADY_POLICY, Budget
 from webhook.diagnosis.status.services import Evidence
 from webhook.inject.membership import ROLE_LABELS
 from webhook.rings.core.pods import RingPod, full_name
+from webhook.rings.reporting.unready import last_ready
 
 _BROKEN_SECONDS = 120.0
-"""A pod that is not Ready for a shorter time may only be starting, and a drain waits for that."""
+"""A pod that has failed for a shorter time may recover, and a drain waits for that."""
+
+_START_SECONDS = 600.0
+"""A pod that shows no error may be starting for this long, which is a Deployment's default progress deadline."""
 
 _REPAIR = "Repair the pods that are not Ready before you drain their nodes."
 _NO_CLAIM = "Their data is not on a PersistentVolumeClaim, so an eviction would delete it."
@@ -60,7 +64,7 @@ def _obstacle(
     if budget.desired >= budget.expected:
         reason = f"the PodDisruptionBudget {budget.name} allows no eviction, even while all pods are Ready"
         return pods, reason, f"Set maxUnavailable: 1 in place of its current limit, or add a replica: {edit}"
-    broken = [pod for pod in pods if not pod.ready and _unready_seconds(pod, evidence) >= _BROKEN_SECONDS]
+    broken = [pod for pod in pods if not pod.ready and _is_broken(pod, evidence)]
     # A Pending pod can always be evicted.
     blocked = [
         pod for pod in pods if pod.ready or not (budget.evicts_unready or evidence.safeguards[pod.uid].is_pending)
@@ -74,14 +78,16 @@ def _obstacle(
     return blocked, reason, _advice_for_broken(budget, [pod for pod in blocked if not pod.ready], evidence)
 
 
-def _unready_seconds(pod: RingPod, evidence: Evidence) -> float:
-    return evidence.now - (pod.unready_since or pod.created)
+def _is_broken(pod: RingPod, evidence: Evidence) -> bool:
+    reason = evidence.reasons.get(pod.uid)
+    has_failed = last_ready(pod) or (reason and reason.cause.severity is Severity.ERROR)
+    return evidence.now - (pod.unready_since or pod.created) >= (_BROKEN_SECONDS if has_failed else _START_SECONDS)
 
 
 def _advice_for_broken(budget: Budget, unready: Sequence[RingPod], evidence: Evidence) -> str:
     if not unready:
         return _REPAIR
-    if any(evidence.safeguards[pod.uid].protection.needs_volume for pod in unready):
+    if any(evidence.safeguards[pod.uid].protection.data.needs_volume for pod in unready):
         return f"{_REPAIR} {_NO_CLAIM}"
     return f"{_REPAIR} To let a drain evict such pods, run: {budget.patch_command({UNREADY_POLICY: ALWAYS_ALLOW})}"
 
@@ -92,8 +98,8 @@ def _advice_for_group(broken: Sequence[RingPod], evidence: Evidence) -> str:
         return _REPAIR
     # A drain retries by name, so it would go on to evict the replacement of a StatefulSet's pod from another node.
     steps = "stop the drain, delete the broken pods of its cordoned node, and drain the node again"
-    safeguards = [evidence.safeguards[pod.uid] for pod in broken]
-    if any(guards.protection.needs_volume or not guards.has_persistent_volume for guards in safeguards):
+    pod_data = [evidence.safeguards[pod.uid].protection.data for pod in broken]
+    if any(data.needs_volume or not data.may_persist for data in pod_data):
         return f"{_REPAIR} {_NO_CLAIM} If you accept that loss, {steps}. No budget blocks `kubectl delete pod`."
     node = broken[0].node
     names = [pod.name for pod in broken if pod.node == node]

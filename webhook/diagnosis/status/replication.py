@@ -50,6 +50,6 @@ def replication_risk(pod: Mapping[str, Any]) -> Finding | None:
     """Return why a change of leader can damage the group of a pod, as the API server sends it, or None."""
     injection = record.read(annotations_of(pod))
     protection = read_protection(pod, injection) if injection else None
-    if protection is None or not protection.is_leader_group_with_data:
+    if protection is None or not protection.data.declaration.is_replicated:
         return None
     return describe_risk(ring_pod(pod).service_group, protection, has_health_hook=None)

@@ -25,6 +25,7 @@ from webhook.diagnosis.status.binds import check_binds, check_bound_groups
 from webhook.diagnosis.status.configuration import configuration_findings, waves_in_progress
 from webhook.diagnosis.status.drains import drain_findings
 from webhook.diagnosis.status.facts import ClusterFacts, RingFacts, has_managed_peers, has_service_label
+from webhook.diagnosis.status.failures import FailureExaminer
 from webhook.diagnosis.status.gateways import exposed_secrets
 from webhook.diagnosis.status.health import decide_health
 from webhook.diagnosis.status.leaders import check_leaders, pods_held_by_controller
@@ -161,10 +162,11 @@ def _check_supervised_services(facts: RingFacts) -> Iterator[Finding]:
     yield from _finding_about(facts, stranded, RingCode.NOTHING_TO_JOIN, message)
     working = (pod for pod in facts.active_pods if pod.node not in facts.failed_nodes)
     others = [pod for pod in working if pod not in stranded and not facts.waits_for_key(pod)]
-    examiner = ServiceExaminer(others, facts.service_state, facts.records, facts.cluster.evidence, facts.name)
+    failures = FailureExaminer(others, facts.service_state, facts.cluster.evidence, facts.name)
+    risks = ServiceExaminer(others, facts.service_state, facts.records, facts.cluster.evidence, facts.name)
     held = pods_held_by_controller(facts)  # The finding about their group has the cause, and the right advice.
     explained = {pod for finding in check_binds(facts) for pod in finding.pods}
-    for finding in examiner.findings():
+    for finding in (*failures.findings(), *risks.findings()):
         is_held = finding.kind is Cause.NO_QUORUM and held.issuperset(finding.pods)
         if not is_held and not (finding.kind is Cause.WAITS_FOR_BIND and explained.issuperset(finding.pods)):
             yield finding
@@ -337,6 +339,7 @@ def findings_outside_rings(pods: Sequence[RingPod], cluster: ClusterFacts) -> It
         message = f"{names}: injected as a member of a ring, but the label habitat.sh/ring is missing"
         yield _finding(RingCode.LABEL_REMOVED, message, unlabeled)
     working = [pod for pod in current if pod.injected and pod.node not in cluster.marked_nodes]
+    yield from FailureExaminer(working, {}, cluster.evidence, full_name).findings()
     yield from ServiceExaminer(working, {}, {}, cluster.evidence, full_name).findings()
     yield from drain_findings(working, cluster.evidence, full_name)
     yield from configuration_findings(working, cluster.evidence, {}, full_name)

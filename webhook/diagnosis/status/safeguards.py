@@ -12,9 +12,9 @@ from webhook.admission.clustered import Clustering, read_clustering
 from webhook.admission.protection import Protection, asks_supervisor, read_protection
 from webhook.common.names.keys import LAUNCH_SCRIPT
 from webhook.common.objects.raw import annotations_of, containers_of, mapping, sequence, string
-from webhook.common.objects.volumes import has_persistent_mount
 from webhook.diagnosis.erased_files import may_bypass_volume
 from webhook.diagnosis.status.image import ImageAdvice, read_image_advice
+from webhook.diagnosis.status.volume_owner import MountedFolders, read_mounted_folders
 from webhook.diagnosis.variables import ConfigVariables
 from webhook.inject import config_script, eviction, launch_script, record, saved_state, shutdown
 from webhook.inject.annotations.config_from_env import template_variables
@@ -42,6 +42,7 @@ class Safeguards:
     protection: Protection
     image: ImageAdvice = field(default_factory=ImageAdvice, kw_only=True)
     clustering: Clustering = field(default_factory=Clustering, kw_only=True)
+    folders: MountedFolders = field(default_factory=MountedFolders, kw_only=True)
     has_own_probe: bool = False
     """Whether a readiness or startup probe of the user's checks the service itself, instead of its Supervisor."""
 
@@ -87,9 +88,6 @@ class Safeguards:
     missing_delays: tuple[str, ...] = ()
     """The options that `new` sets for a leader group, and that its Supervisor lacks."""
 
-    has_persistent_volume: bool = False
-    """Whether it can write to any volume that outlives it."""
-
     may_bypass_volume: bool = False
     """Whether version 0.6.0 may have made it write past its volume."""
 
@@ -130,13 +128,14 @@ def read_safeguards(pod: Mapping[str, Any], ring_pod: RingPod) -> Safeguards | N
     words = [*sequence(container, "command"), *sequence(container, "args")]
     words += ["--listen-http", string(mapping(env, "HAB_LISTEN_HTTP"), "value")]
     protection = read_protection(pod, injection)
-    lacks_script = protection.is_leader_group_with_data and not saved_state.rejoins_in(script)
+    lacks_script = protection.data.declaration.is_replicated and not saved_state.rejoins_in(script)
     keeps_files = saved_state.is_on_volume(container, spec) or saved_state.has_own_shared_memory(container, spec)
     return Safeguards(
         container=injection.container,
         protection=protection,
         clustering=read_clustering(pod, container, injection, protection),
         image=read_image_advice(pod, container, injection),
+        folders=read_mounted_folders(pod, container, injection, service),
         has_own_probe=any(not asks_supervisor(probes[name], service) for name in own_probes),
         optional_ports=None if ports is None or required else tuple(ports),
         required_port=required,
@@ -152,11 +151,10 @@ def read_safeguards(pod: Mapping[str, Any], ring_pod: RingPod) -> Safeguards | N
         script_obstacle=launch_script.obstacle_in(container, spec, has_script=bool(script)) if lacks_script else "",
         has_short_liveness_probe=_has_short_liveness_probe(container, injection),
         missing_delays=tuple(name for name in _LEADER_DELAYS if not _has_flag(words, name)),
-        has_persistent_volume=has_persistent_mount(pod, container),
         may_bypass_volume=may_bypass_volume(pod),
         loses_applied_in_restart=ring_pod.waits_for_ring and not keeps_files,
         is_pending=mapping(pod, "status").get("phase") == "Pending",
-        is_exposed_to_karpenter=not protection.elects_leader and eviction.is_exposed_to_karpenter(pod, injection),
+        is_exposed_to_karpenter=eviction.is_exposed_to_karpenter(pod, injection, protection.data),
     )
 
 

@@ -27,6 +27,7 @@ _FATAL = re.compile(r"\b(?:fatal|panic|panicked|emerg|critical)\b", re.IGNORECAS
 _ERROR = re.compile(r"(?:error|exception)\b|\b(?:failed|cannot|could not|denied|invalid|unrecognized)\b", re.IGNORECASE)
 _DETAIL = re.compile(r"\b(?:DETAIL|HINT):")
 _NUMBER = re.compile(r"\d+")
+_INITIALIZING = "Initializing"
 _SERVICE_STARTED = "Starting service as user="
 _START_FAILED = "Service start failed: "
 _SERVICE_GROUP = re.compile(r"([\w-]{1,64}\.[\w-]{1,64})(?:@[\w-]+)?(?:\([A-Z]+\): | hook\[)", re.ASCII)
@@ -54,6 +55,22 @@ class Crash:
 
 
 @dataclass(frozen=True, slots=True)
+class FailedInit:
+    """A failed run of the init hook, after which the service has not run for long.
+
+    Some hooks leave a marker, and skip their work in the next run. The service then fails in their place.
+    """
+
+    exit_status: str
+    lines: tuple[str, ...]
+
+    @property
+    def output(self) -> tuple[str, ...]:
+        """Its errors and its last lines, ready for printing."""
+        return printable(_excerpt(self.lines))
+
+
+@dataclass(frozen=True, slots=True)
 class ServiceLog:
     """The parsed end of a container's log."""
 
@@ -73,6 +90,13 @@ class ServiceLog:
     running: bool = False
     """Whether the service has started, and has not exited since."""
 
+    initializing: bool = False
+    """Whether the init hook has started, and has not ended."""
+
+    failed_init: FailedInit | None = None
+    complete: bool = False
+    """Whether this is the whole log."""
+
     started_at: float | None = None
     service_groups: frozenset[str] = frozenset()
     """The groups of the services that have lines in the log, without their organization."""
@@ -83,6 +107,11 @@ class ServiceLog:
     def output_since(self, moment: float) -> tuple[str, ...]:
         """Return the errors and the last lines of the current run from this time on, ready for printing."""
         return printable(_excerpt(line for time, line in self.current_run if time is None or time >= moment))
+
+    @property
+    def errors(self) -> tuple[str, ...]:
+        """The lines that may say why a hook has failed. A hook can ignore any error before its last line."""
+        return self.failed_init.lines if self.failed_init else self.output[-1:]
 
     def crash_loop(self, now: float) -> Sequence[Crash]:
         """Return the recent crashes if there are enough for a crash loop, and otherwise an empty sequence."""
@@ -97,24 +126,31 @@ def parse_log(lines: Iterable[str], *, complete: bool) -> ServiceLog:
     current_run: list[tuple[float | None, str]] = []
     crashed_run: list[tuple[float | None, str]] = []
     health: list[str] = []
-    running, started_at = False, None
+    running, initializing, started_at, failed_init = False, False, None, None
     for time, line in entries:
         text = strip_preamble(line)
+        if running and time and started_at and time - started_at >= STABLE_SECONDS:
+            failed_init = None
         if prefix := _OUTPUT.match(text):
             is_hook_output = " hook[" in prefix[0]
             # The launcher may report an exit before the last output of the process.
             run = current_run if running or not crashes or is_hook_output else crashed_run
             run.append((time, text[prefix.end() :]))
             running = running or not (crashes or is_hook_output)
+            initializing = initializing or (" hook[init]" in prefix[0] and not (running or crashes))
         elif prefix := _HEALTH_OUTPUT.match(text):
             health.append(text[prefix.end() :])
+        elif text == _INITIALIZING:
+            running, initializing = False, True
         elif text.startswith(_SERVICE_STARTED):
-            running, started_at = True, time
+            running, initializing, started_at = True, False, time
         elif text.startswith(_START_FAILED):
-            running = False
+            running = initializing = False
         elif crash := _parse_crash(text, time):
+            if crash.hook == "init":
+                failed_init = FailedInit(crash.exit_status, tuple(line for _, line in current_run))
             crashes.append(crash)
-            crashed_run, current_run, running = current_run, [], False
+            crashed_run, current_run, running, initializing = current_run, [], False, False
     return ServiceLog(
         lines=[line for _, line in entries],
         crashes=crashes,
@@ -122,6 +158,9 @@ def parse_log(lines: Iterable[str], *, complete: bool) -> ServiceLog:
         current_run=current_run,
         health_output=printable(_last_check(health)),
         running=running,
+        initializing=initializing,
+        failed_init=failed_init,
+        complete=complete,
         started_at=started_at,
         service_groups=frozenset(match[1] for _, line in entries if (match := _SERVICE_GROUP.match(plain_text(line)))),
         lacks_supervisor=complete and not any(_FROM_HABITAT.search(plain_text(line)) for _, line in entries),

@@ -1,4 +1,4 @@
-"""Find services that do not run, that keep restarting, that no probe checks, or whose data is not protected."""
+"""Find services that no probe checks, or whose data is not protected."""
 
 from __future__ import annotations
 
@@ -8,7 +8,6 @@ from dataclasses import dataclass, field, replace
 
 from webhook.admission.protection import ReadinessSource
 from webhook.common.findings.model import Finding, FindingKind, LogExcerpt
-from webhook.common.findings.pod_causes import Cause
 from webhook.common.findings.ring_codes import RingCode
 from webhook.common.text import join_names
 from webhook.diagnosis.status.budgets import UNREADY_POLICY, Budget, Budgets
@@ -19,27 +18,15 @@ from webhook.diagnosis.status.nodes import NodeLabels
 from webhook.diagnosis.status.refusals import RefusedWrite
 from webhook.diagnosis.status.replication import describe_risk, has_health_hook
 from webhook.diagnosis.status.safeguards import Safeguards
-from webhook.diagnosis.status.service_log import Crash, ServiceLog
+from webhook.diagnosis.status.service_log import ServiceLog
 from webhook.diagnosis.status.update_strategy import Strategies
 from webhook.rings.binds.bound_services import BoundService
 from webhook.rings.configuration.sources import Versions
 from webhook.rings.core.pods import RingPod, full_name
 from webhook.rings.gossip.reported import HEALTH_HOOK
 from webhook.rings.leaders.record import NO_RECORD, Record
-from webhook.rings.observation.crash_loops import MIN_CRASHES
 from webhook.rings.reporting.health import NameSample
-from webhook.rings.reporting.health_findings import describe_crash_loop, format_names
-from webhook.rings.reporting.service_state import CrashingPods, ServiceState
-
-_EFFECTS_OF_CRASHES = (Cause.SERVICE_FAILS, Cause.STARTUP_PROBE, Cause.NOT_READY)
-"""A pod in a crash loop gets no second finding with one of these causes."""
-
-_MAX_NAMED_PODS = 3
-
-_KILLED_ADVICE = (
-    "The kernel may have killed the service at the container's memory limit, which it shares with the Supervisor. "
-    "Raise resources.limits.memory."
-)
+from webhook.rings.reporting.service_state import ServiceState
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,7 +89,7 @@ class Evidence:
 
     def may_keep_data(self, pod: RingPod) -> bool:
         """Return whether a pod is a member of a leader group that is not declared as stateless."""
-        return pod.uid in self.safeguards and self.safeguards[pod.uid].protection.is_leader_group_with_data
+        return pod.uid in self.safeguards and self.safeguards[pod.uid].protection.data.declaration.is_replicated
 
     def is_clustered(self, pod: RingPod) -> bool:
         """Return whether a pod is a member of a service that clusters itself, and is not declared as stateless."""
@@ -143,30 +130,6 @@ class ServiceExaminer:
             self._groups[pod.service_group].append(pod)
 
     def findings(self) -> Iterator[Finding]:
-        """Yield the failures of the services, and then their risks."""
-        yield from self._failures()
-        yield from self._risks()
-
-    def _failures(self) -> Iterator[Finding]:
-        """Yield the crash loops of each group, and one finding for each other reason why pods are not Ready."""
-        reasons = dict(self._evidence.reasons)
-        for group, pods in sorted(self._groups.items()):
-            reported = self._state[group].crashing if group in self._state else None
-            if crashing := self._crashing_pods(pods, reported):
-                yield from self._crash_loop_findings(group, crashing, reported)
-                for pod in crashing:
-                    if pod.uid in reasons and reasons[pod.uid].cause in _EFFECTS_OF_CRASHES:
-                        del reasons[pod.uid]
-        pods_by_reason: dict[UnreadyReason, list[RingPod]] = defaultdict(list)
-        for pod in self._pods:
-            if pod.uid in reasons:
-                pods_by_reason[reasons[pod.uid]].append(pod)
-        for reason, pods in pods_by_reason.items():
-            log = self._log_excerpt(pods) if reason.cause is Cause.SERVICE_FAILS else None
-            health_check = self._health_excerpt(pods) if reason.cause is Cause.NOT_READY else None
-            yield replace(self._finding(reason.cause, pods, reason.message, log), health_check=health_check)
-
-    def _risks(self) -> Iterator[Finding]:
         """Yield notes about groups that work, but that a rollout or a drain can damage."""
         for group, pods in sorted(self._groups.items()):
             yield from self._check_warnings(group, pods)
@@ -181,81 +144,13 @@ class ServiceExaminer:
             yield from self._check_budgets(group, [pod for pod in pods if self._evidence.needs_budget(pod)])
             yield from self._check_clusters(pods)
 
-    def _crashing_pods(self, pods: Sequence[RingPod], reported: CrashingPods | None) -> list[RingPod]:
-        """Return the pods of a group that are in a crash loop, according to the controller or to their logs.
-
-        The controller names only a few pods, so other pods whose service fails in the same way are counted with them.
-        """
-        evidence, named = self._evidence, reported.pods.first if reported else ()
-        certain = {
-            pod.uid: self._last_exit(pod)
-            for pod in pods
-            if self._name(pod) in named or evidence.logs.get(pod.uid, ServiceLog()).crash_loop(evidence.now)
-        }
-        exits = set(certain.values())
-        return [pod for pod in pods if pod.uid in certain or (self._has_crashed(pod) and self._last_exit(pod) in exits)]
-
-    def _has_crashed(self, pod: RingPod) -> bool:
-        reason = self._evidence.reasons.get(pod.uid)
-        return reason is not None and reason.cause is Cause.SERVICE_FAILS
-
-    def _last_exit(self, pod: RingPod) -> Crash | None:
-        """Return how the service of a pod has last exited, without the time, or None if its log does not say."""
-        crashes = self._evidence.logs.get(pod.uid, ServiceLog()).crashes
-        return replace(crashes[-1], time=None) if crashes else None
-
-    def _crash_loop_findings(
-        self, group: str, pods: Sequence[RingPod], reported: CrashingPods | None
-    ) -> Iterator[Finding]:
-        """Yield one finding for each way in which the services have last exited, and one for the pods without a log."""
-        pods_by_exit: dict[Crash | None, list[RingPod]] = defaultdict(list)
-        for pod in pods:
-            pods_by_exit[self._last_exit(pod)].append(pod)
-        is_sample = reported and reported.pods.count > len(reported.pods.first)
-        unnamed = max(reported.pods.count - len(pods), 0) if reported and is_sample else 0
-        if unnamed:
-            pods_by_exit.setdefault(None, [])
-        for last, alike in pods_by_exit.items():
-            names = NameSample(len(alike) + (0 if last else unnamed), tuple(map(self._name, alike[:_MAX_NAMED_PODS])))
-            # The controller reports only the highest count of the group.
-            highest = reported.crashes if reported and len(pods_by_exit) == 1 else 0
-            hook = last.hook if last else reported.hook if reported else "run"
-            message = describe_crash_loop(group, hook, max(highest, self._crash_count(alike)))
-            message += f", most recently with {last.exit_status}" if last else ""
-            yield Finding(
-                RingCode.CRASH_LOOP,
-                f"{format_names(names) if alike else f'{unnamed} more'}: {message}",
-                tuple(map(full_name, alike)),
-                advice=_KILLED_ADVICE if last and last.exit_status == "SIGKILL" else "",
-                log=self._log_excerpt(alike),
-            )
-
-    def _crash_count(self, pods: Iterable[RingPod]) -> int:
-        """Return the length of the longest crash loop in the logs of some pods."""
-        logs = (self._evidence.logs.get(pod.uid, ServiceLog()) for pod in pods)
-        return max([MIN_CRASHES, *(len(log.crash_loop(self._evidence.now)) for log in logs)])
-
-    def _log_excerpt(self, pods: Iterable[RingPod]) -> LogExcerpt | None:
-        """Return the output of the first pod whose service has written any before it crashed."""
-        for pod in pods:
-            if output := self._evidence.logs.get(pod.uid, ServiceLog()).output:
-                return LogExcerpt(full_name(pod), output)
-        return None
-
-    def _health_excerpt(self, pods: Iterable[RingPod]) -> LogExcerpt | None:
-        """Return what the health-check hook has printed in the first pod whose readiness depends on it."""
-        outputs = ((pod, self._evidence.health_hook_output(pod)) for pod in pods)
-        return next((LogExcerpt(full_name(pod), output) for pod, output in outputs if output), None)
-
     def _with_safeguards(self, pods: Iterable[RingPod], predicate: Callable[[Safeguards], bool]) -> list[RingPod]:
         safeguards = self._evidence.safeguards
         return [pod for pod in pods if pod.uid in safeguards and predicate(safeguards[pod.uid])]
 
-    def _finding(
-        self, kind: FindingKind, pods: Sequence[RingPod], message: str, log: LogExcerpt | None = None
-    ) -> Finding:
+    def _finding(self, kind: FindingKind, pods: Sequence[RingPod], message: str) -> Finding:
         names = join_names([self._name(pod) for pod in pods])
-        return Finding(kind, f"{names}: {message}", tuple(map(full_name, pods)), log=log)
+        return Finding(kind, f"{names}: {message}", tuple(map(full_name, pods)))
 
     def _note(self, code: RingCode, pods: Sequence[RingPod], message: str) -> Iterator[Finding]:
         if pods:

@@ -51,6 +51,7 @@ _NO_SUPERVISOR = UnreadyReason(
     "the container's log has no line from a Supervisor, so the image probably does not contain Habitat",
 )
 
+INIT_RUNS = UnreadyReason(Cause.NOT_READY, "the init hook has not finished, so the service has not started")
 NO_SHELL = UnreadyReason(Cause.STARTUP_PROBE, f"{missing_shell.CAUSE} for habitat.sh/ready-port: auto")
 
 _MAX_MOUNTS = 16
@@ -118,7 +119,8 @@ class UnreadyContainer:
             is_permanent = self.blocked.cause is Cause.NO_HABITAT
             is_overdue = now - self.waiting_since > BLOCKED_GRACE_SECONDS
             return Stage.BLOCKED if is_permanent or is_overdue else Stage.IN_GRACE_PERIOD
-        if self.running_since is not None and now - self.running_since > READY_GRACE_SECONDS:
+        # The start is in the future if the clock of the node is ahead.
+        if self.running_since is not None and abs(now - self.running_since) > READY_GRACE_SECONDS:
             return Stage.UNREADY
         if self.exit_code is not None:
             return Stage.EXITED
@@ -228,6 +230,8 @@ def explain_unready(
         return UnreadyReason(Cause.MEMORY, "the container was killed at its memory limit")
     if logged:
         return logged
+    if stage is Stage.UNREADY and isinstance(log, ServiceLog) and log.initializing:
+        return INIT_RUNS
     never_started_up = stage is Stage.UNREADY and container.startup_probe_pending
     if isinstance(log, ServiceLog) and log.lacks_supervisor and (log.lines or never_started_up):
         return _NO_SUPERVISOR

@@ -69,7 +69,15 @@ def _workload_notes(document: Mapping[str, Any], workload: WorkloadOptions, exis
     after = workload.own_settings
     before = workload.env_settings | before  # `own_edits` keeps the variables.
     differing = [path for path in before | after if before.get(path) != after.get(path)]
-    yield from _describe(differing, before, after, toml_key, f"the settings of {_WORKLOAD}")
+    inline = parse_settings(running.option("config"))
+    dropped = [path for path in differing if path in inline and path not in after]
+    if dropped:
+        yield (
+            f"the manifest removes {', '.join(map(toml_key, dropped))} from the settings of {_WORKLOAD}: to keep a "
+            "setting, repeat it with --config"
+        )
+    others = [path for path in differing if path in after or path not in inline]
+    yield from _describe(others, before, after, toml_key, f"the settings of {_WORKLOAD}")
     # The annotation is named only if no setting explains its change, as for an edited comment.
     yield from _object_notes(document, running, _WORKLOAD, workload, ignored={CONFIG} if differing else set())
 

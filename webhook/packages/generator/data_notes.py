@@ -8,12 +8,13 @@ from webhook.common.findings.links import DOCS_URL
 from webhook.common.plans.members import MEMBERS_VARIABLE
 from webhook.common.text import escape_controls
 from webhook.packages.generator.model import WorkloadOptions, bind_names
-from webhook.packages.generator.setting_paths import flatten, toml_key
+from webhook.packages.generator.setting_paths import config_flag, flatten, toml_key
 from webhook.packages.images.habitat.data_hints import may_list_members
 from webhook.packages.images.habitat.description import Description
 
 _PAGE = f"{DOCS_URL}/clustered-services.md"
 _OWN_PACKAGE = f"{_PAGE}#a-package-of-your-own"
+_STORAGE_WITH_VAR = "--storage SIZE --keep-var"
 _DATA_LOSS_WARNING = (
     "A rollout or a drain can lose all data of this group: a new pod is Ready before it has copied the data.",
     "Add --ready-command with a command that succeeds only when the pod has caught up with the leader.",
@@ -37,11 +38,16 @@ def data_notes(description: Description, workload: WorkloadOptions) -> Iterator[
         return
     package, is_certain = description.package, description.keeps_data or workload.plan.data_in_var
     has_data = is_certain or description.template_with_data_in_var
-    if has_data and not workload.storage:
-        evidence = "" if is_certain else f". Its {description.template_with_data_in_var} seems to put that data in var"
-        yield escape_controls(
-            f"{package} keeps data, which is lost when a pod is replaced: add --storage SIZE{evidence}"
+    if workload.is_in_development_mode(description):
+        flag = config_flag(workload.plan.development_mode, value=False)
+        yield (
+            f"{package} runs in its development mode, which keeps all data in memory, even with --storage: to keep "
+            f"the data, add {flag}{'' if workload.storage else ' and --storage SIZE'}"
         )
+    elif has_data and not workload.storage:
+        evidence = "" if is_certain else f". Its {description.template_with_data_in_var} seems to put that data in var"
+        flags = "--storage SIZE" if description.keeps_data and not workload.plan.data_in_var else _STORAGE_WITH_VAR
+        yield escape_controls(f"{package} keeps data, which is lost when a pod is replaced: add {flags}{evidence}")
     if workload.cluster:
         yield from _cluster_notes(description, workload)
     elif workload.plan.cluster and workload.plan.cluster.defect:

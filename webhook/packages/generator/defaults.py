@@ -38,6 +38,7 @@ from webhook.packages.generator.resources import choose_resources
 from webhook.packages.generator.setting_paths import Settings, split_path
 from webhook.packages.generator.settings import check_data_format, with_settings
 from webhook.packages.generator.var_folder import keeps_var
+from webhook.packages.generator.volume_owner import prepares_volume
 from webhook.packages.hooks import hook_files
 from webhook.packages.images.habitat.description import DEFAULT_SHUTDOWN_SECONDS, Description, referenced_settings
 
@@ -79,7 +80,7 @@ def complete(
     check_secrets(workload, existing)
     workload = with_maintenance(workload, flags, existing)
     has_own_probe = _has_own_probe(running)
-    return description, replace(
+    workload = replace(
         workload,
         ready_command=workload.ready_command or ("" if has_own_probe else workload.setup.ready_command),
         has_own_probe=has_own_probe,
@@ -95,6 +96,7 @@ def complete(
         has_headless_service=prints_headless_service(description, flags, existing),
         keeps_var=keeps_var(description, workload, existing),
     )
+    return description, replace(workload, prepares_volume=prepares_volume(description, workload, existing))
 
 
 def _check_replaceable(flags: WorkloadOptions, running: StoredWorkload) -> None:

@@ -160,6 +160,10 @@ class StoredWorkload(StoredObject):
         """The container that `new` has printed, which has the name of the workload."""
         return _named(mapping(self.template, "spec"), "containers", string(mapping(self.raw, "metadata"), "name"))
 
+    def init_container(self, name: str) -> Mapping[str, Any]:
+        """Return an init container of the pod template, or {}."""
+        return _named(mapping(self.template, "spec"), "initContainers", name)
+
     def option(self, name: str) -> str:
         """Return an annotation of the pod template, by its name without our prefix."""
         return string(annotations_of(self.template), PREFIX + name)

@@ -63,7 +63,7 @@ _POD = _Shape(
         "nodeSelector": _OBJECT,
         "securityContext": _Shape({"sysctls": _NAMED_ITEMS}),
         "containers": _Shape(identify=_name, item=_CONTAINER),
-        "initContainers": _NAMED_ITEMS,
+        "initContainers": _Shape(identify=_name, item=_OBJECT),
         "volumes": _NAMED_ITEMS,
     }
 )

@@ -28,7 +28,7 @@ class Manifest:
     description: Description
     workload: WorkloadOptions
     edit_notes: Sequence[str]
-    """What it keeps of the live objects, and what it changes in them."""
+    """What it changes in the live objects, and what it keeps of them."""
 
     @property
     def documents(self) -> list[Mapping[str, Any]]:
@@ -49,7 +49,7 @@ def generate(description: Description, flags: WorkloadOptions, existing: Existin
             existing = portable
     manifest = _render(description, flags, existing)
     changes = change_notes(manifest.documents, manifest.workload, existing)
-    return replace(manifest, edit_notes=[*manifest.edit_notes, *changes])
+    return replace(manifest, edit_notes=[*changes, *manifest.edit_notes])
 
 
 def _render(description: Description, flags: WorkloadOptions, existing: Existing) -> Manifest:

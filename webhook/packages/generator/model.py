@@ -12,7 +12,7 @@ from typing import Any
 from webhook.common.commands import Quoted, command
 from webhook.common.names.keys import CHECKS_REPLICATION
 from webhook.common.plans.model import UNKNOWN_PLAN, Cluster, DurableFormat, Password, Plan, Setting, Setup, Variable
-from webhook.packages.generator.setting_paths import SettingPath, Settings, nest, parse_settings, split_path
+from webhook.packages.generator.setting_paths import SettingPath, Settings, flatten, nest, parse_settings, split_path
 from webhook.packages.hooks import hook_files
 from webhook.packages.images.habitat.description import Description
 from webhook.packages.images.habitat.ports import Config, Port, merge_config, port_settings, split_words
@@ -98,6 +98,8 @@ class WorkloadOptions:
     """Whether the manifest has a headless Service in place of one with ports."""
     keeps_var: bool = False
     """Whether the volume also has the service's folder var."""
+    prepares_volume: bool = False
+    """Whether an init container gives the empty folders of the volume to the service's user."""
     gateway_auth: str = ""
     shutdown_timeout: int | None = None
     """The seconds to stop that the package asks for, unless the running workload has its own time."""
@@ -219,6 +221,12 @@ class WorkloadOptions:
         """Whether a rollout of this leader group can lose all of its data, with volumes or without."""
         has_probe = bool(self.ready_command) or self.has_own_probe
         return self.leader and not has_probe and self.setup.annotations.get(CHECKS_REPLICATION) != "true"
+
+    def is_in_development_mode(self, description: Description) -> bool:
+        """Return whether the service is known to keep its data only in memory."""
+        setting = self.plan.development_mode
+        value = setting and flatten(self.effective_config(description)).get(split_path(setting))
+        return value in (True, "true") and not self.has_unknown_settings
 
     def effective_config(self, description: Description) -> Config:
         """Return the package's default configuration with the user's settings applied."""

@@ -2,50 +2,93 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from itertools import starmap
 
 from webhook.common.findings.links import DOCS_URL
 from webhook.common.objects.quantity import parse_quantity
 from webhook.common.text import list_names
+from webhook.inject.annotations.options import Options
 from webhook.packages.generator.bind_notes import bind_notes, discovery_notes
 from webhook.packages.generator.clustered import cluster_notes
 from webhook.packages.generator.data_notes import data_notes
 from webhook.packages.generator.existing import USER_TOML, Existing
+from webhook.packages.generator.generate import Manifest
 from webhook.packages.generator.headless_service import missing_port_notes
 from webhook.packages.generator.maintenance import maintenance_notes
 from webhook.packages.generator.model import WorkloadOptions, has_unknown_port_setting
 from webhook.packages.generator.presets import preset_notes
 from webhook.packages.generator.resources import memory_notes, request_notes
-from webhook.packages.generator.setting_notes import setting_notes
-from webhook.packages.generator.setting_paths import config_flag, flatten, split_path
+from webhook.packages.generator.setting_notes import durability_notes, restart_notes, setting_notes
+from webhook.packages.generator.setting_paths import SettingPath, config_flag, flatten, split_path
 from webhook.packages.generator.supervisor import RESTART_DELAY_VERSION
 from webhook.packages.generator.var_folder import var_notes
+from webhook.packages.generator.volume_owner import owner_notes
 from webhook.packages.images.habitat.description import Description
-from webhook.packages.images.habitat.ports import loopback_settings
+from webhook.packages.images.habitat.ports import loopback_settings, split_words
 
 _STOPPING = "stopping.md"
+_PASSWORD_ENDINGS = ("pass", "passphrase", "passwd", "password", "pw", "secret", "token", "apikey", "secretkey")
 
 
-def remaining_steps(
-    description: Description, workload: WorkloadOptions, existing: Existing, *, is_offline: bool
-) -> Iterator[str]:
-    """Yield a note for each thing that the user still has to set. Notes about data come first.
+@dataclass(frozen=True, slots=True)
+class Preflight:
+    """What the pods would meet in their namespace."""
 
-    With `is_offline`, no cluster was checked, so it is unknown whether a default accepts the license for all pods.
-    """
+    warnings: Sequence[str] = ()
+    options: Options | None = None
+    """The options that take effect, with the defaults of the policy and the namespace, or None if they are unknown."""
+    is_offline: bool = False
+    """Whether no cluster was checked, so that it is unknown whether a default accepts the license."""
+
+
+def all_notes(manifest: Manifest, existing: Existing, preflight: Preflight) -> Iterator[str]:
+    """Yield the notes about data, the changes of live objects, the obstacles in the namespace, and then the rest."""
+    description, workload, options = manifest.description, manifest.workload, preflight.options
+    yield from _notes_about_data(description, workload, existing)
+    yield from manifest.edit_notes
+    yield from preflight.warnings
+    if preflight.is_offline and not workload.license:
+        yield "the pods start only if you accept Chef's license: add --accept-license"
+    yield from _notes_about_clients(description, workload, existing)
+    yield from request_notes(description, workload, existing)
+    yield from memory_notes(description, workload, existing)
+    yield from setting_notes(description, workload)
+    yield from _password_setting_notes(description, workload)
+    if not (options and (options.gateway_auth == "managed" or options.gateway_auth_secret)):
+        yield from _gateway_notes(workload, existing)
+    if workload.restricted and description.user == "root" and not workload.is_known_cluster:
+        yield f"{description.package} runs its service as root, and may not work with --restricted"
+    if not (options and options.config_update == "rollout"):
+        yield from restart_notes(description, workload, existing)
+
+
+def _notes_about_data(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
     yield from data_notes(description, workload)
     yield from cluster_notes(description, workload)
     yield from var_notes(description, workload, existing)
+    yield from owner_notes(description, workload, existing)
+    yield from durability_notes(workload, existing)
     yield from _volume_notes(workload, existing)
-    yield from preset_notes(workload, existing)
+    yield from _unknown_group_notes(workload, existing)
+    if workload.restart_delay_obstacle:
+        yield (
+            "a leader that crashes can restart without its data, and still lead: if the image has Supervisor "
+            f"{RESTART_DELAY_VERSION} or newer, uncomment habitat.sh/restart-delay. It is not set, because "
+            f"{workload.restart_delay_obstacle}"
+        )
+    yield from _stop_notes(description, workload, existing)
     yield from maintenance_notes(description, workload, existing)
-    if is_offline and not workload.license:
-        yield "the pods start only if you accept Chef's license: add --accept-license"
-    yield from request_notes(description, workload, existing)
-    yield from memory_notes(description, workload, existing)
+    yield from preset_notes(workload, existing)
+    yield from _secret_notes(workload, existing)
+
+
+def _notes_about_clients(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
     yield from bind_notes(description, workload)
     yield from discovery_notes(description, workload, existing.workload)
-    yield from _reachability_notes(description, workload)
+    if not workload.is_in_development_mode(description):
+        yield from _reachability_notes(description, workload)
     yield from missing_port_notes(description, workload, existing)
     if guessed := [port.setting for port in description.ports if port.is_guess]:
         yield (
@@ -55,20 +98,6 @@ def remaining_steps(
     if has_unknown_port_setting(description, workload):
         numbers = list_names([str(port.number) for port in description.ports if not port.setting])
         yield f"Builder does not show which setting sets the port {numbers}: if --config changes it, edit the manifest"
-    if workload.restart_delay_obstacle:
-        yield (
-            "a leader that crashes can restart without its data, and still lead: if the image has Supervisor "
-            f"{RESTART_DELAY_VERSION} or newer, uncomment habitat.sh/restart-delay. It is not set, because "
-            f"{workload.restart_delay_obstacle}"
-        )
-    yield from _stop_notes(description, workload, existing)
-    yield from setting_notes(description, workload, existing)
-    yield from _secret_notes(workload, existing)
-    yield from _password_setting_notes(description, workload)
-    yield from _gateway_notes(workload, existing)
-    yield from _unknown_group_notes(workload, existing)
-    if workload.restricted and description.user == "root" and not workload.is_known_cluster:
-        yield f"{description.package} runs its service as root, and may not work with --restricted"
 
 
 def _volume_notes(workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
@@ -132,11 +161,18 @@ def _password_setting_notes(description: Description, workload: WorkloadOptions)
 
 
 def _gateway_notes(workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
-    if workload.needs_closed_gateway and not (workload.gateway_auth or existing.workload.option("gateway-auth-secret")):
+    has_password = workload.needs_closed_gateway or any(starmap(_is_password, workload.own_settings.items()))
+    if has_password and not (workload.gateway_auth or existing.workload.option("gateway-auth-secret")):
         yield (
             "any pod can read the passwords from the Supervisor's gateway, unless a default closes it: add the "
             f"annotation habitat.sh/gateway-auth: managed ({DOCS_URL}/security.md#close-the-gateway)"
         )
+
+
+def _is_password(path: SettingPath, value: object) -> bool:
+    """Guess from its name whether a setting of any package has a password."""
+    name = "".join(split_words(path[-1]))
+    return isinstance(value, str) and bool(value) and name.endswith(_PASSWORD_ENDINGS) and "://" not in value
 
 
 def _unknown_group_notes(workload: WorkloadOptions, existing: Existing) -> Iterator[str]:

@@ -23,14 +23,14 @@ from webhook.packages.images.habitat.description import Description
 _MAX_UNUSED_NOTES = 20
 
 
-def setting_notes(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
-    """Yield notes on settings that are kept, overridden, unused, or missing. Their values may be secret."""
+def setting_notes(description: Description, workload: WorkloadOptions) -> Iterator[str]:
+    """Yield notes on settings that are kept, overridden, or unused. Their values may be secret."""
     if kept := list_names([toml_key(path) for path in workload.kept_settings]):
         yield (
             f"the running workload differs from a new one in {kept}, and stays that way. To change it, edit its "
             "annotation habitat.sh/config, or give --config a new value"
         )
-    own, flags = workload.own_settings, parse_settings(workload.config_flags)
+    flags = parse_settings(workload.config_flags)
     in_file = parse_settings(workload.user_toml)
     source = workload.config_secret or workload.config_map
     for origin, settings in (("--config", flags), ("habitat.sh/config-from-env", workload.env_settings)):
@@ -38,12 +38,15 @@ def setting_notes(description: Description, workload: WorkloadOptions, existing:
             yield f"{origin} has no effect on {list_names(overridden)}, because {USER_TOML} in {source} wins: edit that"
     yield from _unused_setting_notes(description, workload)
     yield from _dotted_name_notes(workload)
-    yield from _restart_notes(description, workload, existing)
+
+
+def durability_notes(workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
+    """Yield a note if the service lacks its durable format, or may get it without a conversion."""
     durable = workload.durable_format
     if durable is None or not workload.storage or split_path(durable.path) in workload.env_settings:
         return
     link = f"{DOCS_URL}/{durable.procedure}"
-    if not has_setting(own, durable):
+    if not has_setting(workload.own_settings, durable):
         flag = config_flag(durable.path, durable.value)
         step = f"Add {flag} if the group is new, or has had it. Otherwise convert" if existing.doubt else "Convert"
         condition = f"unless {USER_TOML} sets" if workload.has_unknown_settings else "without"
@@ -52,7 +55,7 @@ def setting_notes(description: Description, workload: WorkloadOptions, existing:
         yield f"a group that has run without {durable.path} loses its data with this manifest. Convert it first: {link}"
 
 
-def _restart_notes(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
+def restart_notes(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
     """Name the annotation that makes a change safe for a service that cannot reload its configuration."""
     if (
         description.hooks is None

@@ -25,7 +25,7 @@ def data_volume(pod_spec: Mapping[str, Any], container: Mapping[str, Any], servi
 
     A package may be configured to use another folder than Habitat's, so a claim counts wherever it is mounted: waiting
     for a claim without data can be undone, but ignoring one with data cannot. What users are told is stricter
-    (webhook/admission/protection.py).
+    (webhook/inject/pod_data.py).
     """
     volumes = sequence(pod_spec, "volumes")
     claims = {volume.get("name"): mapping(volume, "persistentVolumeClaim").get("claimName") for volume in volumes}

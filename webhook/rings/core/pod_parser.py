@@ -155,7 +155,7 @@ def ring_pod(pod: Mapping[str, Any]) -> RingPod:
         switchover_refused=_bounded_name(annotations.get(SWITCHOVER_REFUSED)),
         controller_picks_leader=labels.get(APPOINTMENT_LABEL) != "none",
         stateless=annotations.get(PREFIX + "stateless") == "true",
-        keeps_data=protection is not None and protection.keeps_data,
+        keeps_data=protection is not None and protection.data.is_evident,
         replicates=has_leader_topology and protection is not None and protection.is_known_to_replicate,
         cluster_defect=_cluster_defect(pod, target, injection, protection) if injection and protection else "",
         data_volume=data_volume(spec, target, labels.get(SELECTOR, "")),

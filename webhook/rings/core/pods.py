@@ -191,7 +191,7 @@ class RingPod:
     controller_picks_leader: bool = True
     stateless: bool = False
     keeps_data: bool = False
-    """Whether there is evidence of data (`Protection.keeps_data`). A leader group without it may still have data."""
+    """Whether there is evidence of data (`PodData.is_evident`). A leader group without it may still have data."""
     replicates: bool = False
     """Whether its manifest shows that followers copy the leader (`Protection.is_known_to_replicate`)."""
     cluster_defect: str = ""

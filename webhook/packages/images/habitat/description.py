@@ -9,7 +9,7 @@ from typing import Any
 
 from webhook.common.objects.raw import sequence, string
 from webhook.inject.annotations.toml_syntax import parse_toml
-from webhook.packages.images.habitat.data_hints import template_with_data_in_var
+from webhook.packages.images.habitat.data_hints import code_lines, template_with_data_in_var
 from webhook.packages.images.habitat.plan import Plan
 from webhook.packages.images.habitat.ports import Port, find_ports, port_number
 from webhook.packages.images.habitat.release import Package, Release
@@ -141,7 +141,7 @@ def starts_child(hook: str) -> bool:
 
 
 def uses_data_folder(text: str, service: str) -> bool:
-    """Return whether a plan, a hook, or a template refers to the service's data folder outside of comments."""
+    """Return whether a plan, a hook, or a template refers to the service's data folder in a line that has an effect."""
     return names_data_folder(text, service) or any(map(_COMPOSED_DATA_PATH.search, _effective_lines(text)))
 
 
@@ -152,7 +152,7 @@ def names_data_folder(text: str, service: str) -> bool:
 
 def _effective_lines(text: str) -> Iterable[str]:
     # The script that `hab pkg build` writes for pkg_svc_run sets HOME to the data folder for every service.
-    return (line for line in text.splitlines() if not line.lstrip().startswith(("#", "export HOME=")))
+    return (line for line in code_lines(text) if not line.startswith("export HOME="))
 
 
 def referenced_settings(templates: Iterable[str]) -> frozenset[tuple[str, ...]]:

@@ -1,0 +1,163 @@
+"""Find services that do not run or that keep restarting, and say which hook fails."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import replace
+
+from webhook.common.commands import command
+from webhook.common.findings.model import Finding, LogExcerpt
+from webhook.common.findings.pod_causes import Cause
+from webhook.common.findings.ring_codes import RingCode
+from webhook.common.text import join_names
+from webhook.diagnosis.status.causes import UnreadyReason
+from webhook.diagnosis.status.service_log import Crash, ServiceLog
+from webhook.diagnosis.status.services import Evidence
+from webhook.diagnosis.status.startup import INIT_RUNS
+from webhook.diagnosis.status.volume_owner import owner_advice
+from webhook.rings.core.pods import RingPod, full_name
+from webhook.rings.observation.crash_loops import MIN_CRASHES
+from webhook.rings.reporting.health import NameSample
+from webhook.rings.reporting.health_findings import describe_crash_loop, format_names
+from webhook.rings.reporting.service_state import CrashingPods, ServiceState
+
+_EFFECTS_OF_CRASHES = (Cause.SERVICE_FAILS, Cause.STARTUP_PROBE, Cause.NOT_READY)
+"""A pod in a crash loop gets no second finding with one of these causes."""
+
+_MAX_NAMED_PODS = 3
+
+_ROLL_BACK = "If a new release is the cause, roll it back with kubectl rollout undo."
+_KILLED_ADVICE = (
+    "The kernel may have killed the service at the container's memory limit, which it shares with the Supervisor. "
+    "Raise resources.limits.memory."
+)
+
+
+class FailureExaminer:
+    """Examines injected pods that are not terminating. The arguments are those of `ServiceExaminer`."""
+
+    def __init__(
+        self, pods: Sequence[RingPod], state: ServiceState, evidence: Evidence, name: Callable[[RingPod], str]
+    ) -> None:
+        self._pods, self._state, self._evidence, self._name = pods, state, evidence, name
+        self._groups: dict[str, list[RingPod]] = defaultdict(list)
+        for pod in pods:
+            self._groups[pod.service_group].append(pod)
+
+    def findings(self) -> Iterator[Finding]:
+        """Yield the crash loops of each group, and one finding for each other reason why pods are not Ready."""
+        reasons = dict(self._evidence.reasons)
+        for group, pods in sorted(self._groups.items()):
+            reported = self._state[group].crashing if group in self._state else None
+            if crashing := self._crashing_pods(pods, reported):
+                yield from self._crash_loop_findings(group, crashing, reported)
+                for pod in crashing:
+                    if pod.uid in reasons and reasons[pod.uid].cause in _EFFECTS_OF_CRASHES:
+                        del reasons[pod.uid]
+        pods_by_reason: dict[UnreadyReason, list[RingPod]] = defaultdict(list)
+        for pod in self._pods:
+            if pod.uid in reasons:
+                pods_by_reason[reasons[pod.uid]].append(pod)
+        for reason, pods in pods_by_reason.items():
+            yield self._unready_finding(reason, pods)
+
+    def _unready_finding(self, reason: UnreadyReason, pods: Sequence[RingPod]) -> Finding:
+        message = f"{join_names([self._name(pod) for pod in pods])}: {reason.message}"
+        finding = Finding(reason.cause, message, tuple(map(full_name, pods)))
+        if reason is INIT_RUNS:
+            output = self._log(pods[0]).output_since(0.0)
+            log = LogExcerpt(full_name(pods[0]), output) if output else None
+            return replace(finding, advice=self._init_advice(pods[0]), log=log)
+        if reason.cause is Cause.SERVICE_FAILS:
+            return replace(finding, advice=self._advice(pods), log=self._log_excerpt(pods))
+        return replace(finding, health_check=self._health_excerpt(pods)) if reason.cause is Cause.NOT_READY else finding
+
+    def _log(self, pod: RingPod) -> ServiceLog:
+        return self._evidence.logs.get(pod.uid, ServiceLog())
+
+    def _advice(self, pods: Sequence[RingPod]) -> str:
+        """Return the advice for pods whose service fails in the same way, or "" for that of their finding."""
+        for pod in pods:
+            log, guards = self._log(pod), self._evidence.safeguards.get(pod.uid)
+            siblings = [other for other in pods if other.workload == pod.workload] if log.errors else []
+            if guards and (advice := owner_advice(guards.folders, log.errors, siblings)):
+                return advice
+            if log.failed_init:
+                return f"{_ROLL_BACK} {self._init_advice(pod)}"
+        return ""
+
+    def _init_advice(self, pod: RingPod) -> str:
+        container = self._evidence.safeguards[pod.uid].container
+        logs = command("kubectl logs {} -n {} -c {}", pod.name, pod.namespace, container)
+        return f"Read the output of the init hook: {logs} | grep -F 'hook[init]'"
+
+    def _crashing_pods(self, pods: Sequence[RingPod], reported: CrashingPods | None) -> list[RingPod]:
+        """Return the pods of a group that are in a crash loop, according to the controller or to their logs.
+
+        The controller names only a few pods, so other pods whose service fails in the same way are counted with them.
+        """
+        named = reported.pods.first if reported else ()
+        certain = {
+            pod.uid: self._last_exit(pod)
+            for pod in pods
+            if self._name(pod) in named or self._log(pod).crash_loop(self._evidence.now)
+        }
+        exits = set(certain.values())
+        return [pod for pod in pods if pod.uid in certain or (self._has_crashed(pod) and self._last_exit(pod) in exits)]
+
+    def _has_crashed(self, pod: RingPod) -> bool:
+        reason = self._evidence.reasons.get(pod.uid)
+        return reason is not None and reason.cause is Cause.SERVICE_FAILS
+
+    def _last_exit(self, pod: RingPod) -> Crash | None:
+        """Return how the service of a pod has last exited, without the time, or None if its log does not say."""
+        crashes = self._log(pod).crashes
+        return replace(crashes[-1], time=None) if crashes else None
+
+    def _crash_loop_findings(
+        self, group: str, pods: Sequence[RingPod], reported: CrashingPods | None
+    ) -> Iterator[Finding]:
+        """Yield one finding for each way in which the services have last exited, and one for the pods without a log."""
+        pods_by_exit: dict[Crash | None, list[RingPod]] = defaultdict(list)
+        for pod in pods:
+            pods_by_exit[self._last_exit(pod)].append(pod)
+        is_sample = reported and reported.pods.count > len(reported.pods.first)
+        unnamed = max(reported.pods.count - len(pods), 0) if reported and is_sample else 0
+        if unnamed:
+            pods_by_exit.setdefault(None, [])
+        for last, alike in pods_by_exit.items():
+            names = NameSample(len(alike) + (0 if last else unnamed), tuple(map(self._name, alike[:_MAX_NAMED_PODS])))
+            # The controller reports only the highest count of the group.
+            highest = reported.crashes if reported and len(pods_by_exit) == 1 else 0
+            hook = last.hook if last else reported.hook if reported else "run"
+            message = describe_crash_loop(group, hook, max(highest, self._crash_count(alike)))
+            message += f", most recently with {last.exit_status}" if last else ""
+            if hook == "run" and (init := next(filter(None, (self._log(pod).failed_init for pod in alike)), None)):
+                message = f"the init hook has failed with {init.exit_status}, and since then {message}"
+            yield Finding(
+                RingCode.CRASH_LOOP,
+                f"{format_names(names) if alike else f'{unnamed} more'}: {message}",
+                tuple(map(full_name, alike)),
+                advice=_KILLED_ADVICE if last and last.exit_status == "SIGKILL" else self._advice(alike),
+                log=self._log_excerpt(alike),
+            )
+
+    def _crash_count(self, pods: Iterable[RingPod]) -> int:
+        """Return the length of the longest crash loop in the logs of some pods."""
+        logs = map(self._log, pods)
+        return max([MIN_CRASHES, *(len(log.crash_loop(self._evidence.now)) for log in logs)])
+
+    def _log_excerpt(self, pods: Iterable[RingPod]) -> LogExcerpt | None:
+        """Return the output of the first pod whose service has written any before it crashed."""
+        for pod in pods:
+            log = self._log(pod)
+            earlier = log.failed_init.output if log.failed_init and log.failed_init.output != log.output else ()
+            if output := (*(f"init: {line}" for line in earlier), *log.output):
+                return LogExcerpt(full_name(pod), output)
+        return None
+
+    def _health_excerpt(self, pods: Iterable[RingPod]) -> LogExcerpt | None:
+        """Return what the health-check hook has printed in the first pod whose readiness depends on it."""
+        outputs = ((pod, self._evidence.health_hook_output(pod)) for pod in pods)
+        return next((LogExcerpt(full_name(pod), output) for pod, output in outputs if output), None)
