@@ -59,12 +59,6 @@ class Difference(NamedTuple):
     old: str | None
     new: str | None
 
-    @property
-    def is_seen_by_clients(self) -> bool:
-        """Whether a client could notice it. A new init container has ended before the pod serves."""
-        is_new_init_container = self.old is None and " initContainers " in self.field
-        return bool(_SEEN_BY_CLIENTS.search(self.field)) and not is_new_init_container
-
     def __str__(self) -> str:
         old, new = ("absent" if value is None else value[:_MAX_SHOWN] for value in (self.old, self.new))
         return f"new {self.line}: {self.field}: {old} -> {new}"
@@ -149,7 +143,7 @@ def problems(found: Iterable[Difference], accepted: Sequence[Mapping[str, str]],
         if note := entry.get("upgrade-note"):
             if note not in upgrade_notes:
                 yield f"{entry['difference']}: the upgrade notes lack the text {note!r}"
-        elif any(difference.is_seen_by_clients for difference in matches):
+        elif any(_SEEN_BY_CLIENTS.search(difference.field) for difference in matches):
             yield f"{entry['difference']}: a client could notice this, so the entry needs an upgrade-note"
     yield from map(str, unexplained)
 

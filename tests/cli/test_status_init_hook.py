@@ -34,9 +34,9 @@ def patch_in(advice):
 
 def test_init_hook_that_has_failed_before_a_crash_loop_is_named_and_quoted(api):
     finding = crash_loop(api, [*failed_init("no tables"), *crashes(4)])
-    assert finding["message"].startswith("redis-0: the init hook has failed with status 1, and since then the run hook")
+    assert finding["message"].endswith("with status 3, after the init hook had failed with status 1")
     assert finding["log"]["lines"] == ["init: no tables", "cannot start"]
-    assert finding["advice"].endswith("kubectl logs redis-0 -n shop -c redis | grep -F 'hook[init]'")
+    assert finding["advice"].endswith("both hooks: kubectl logs redis-0 -n shop -c redis")
 
 
 def test_failure_that_a_long_crash_loop_has_buried_is_read_from_the_start_of_the_log(api):
@@ -45,7 +45,7 @@ def test_failure_that_a_long_crash_loop_has_buried_is_read_from_the_start_of_the
         api["log"] = log(*crashes(100)) if is_tail else log(*failed_init("no tables"), *crashes(3))
 
     api.on_call = serve_part
-    assert "the init hook has failed" in crash_loop(api, [])["message"]
+    assert "the init hook had failed" in crash_loop(api, [])["message"]
 
 
 def test_init_hook_is_not_blamed_after_the_service_has_run(api):
@@ -73,8 +73,9 @@ def test_init_hook_that_hangs_is_named_and_quoted(lines, api):
         (failed_init(refusal(f"{DATA}/file")) * 3, False),
         (failed_init(refusal(VAR)) * 3, False),
         ([HOOK + refusal(DATA), *crashes(1)] * 3, False),
+        ([INITIALIZING, HOOK + refusal(DATA), *[f"{HOOK}migrating"] * 3, *failed_init("no such table")[1:]] * 3, False),
     ],
-    ids=["mount point", "lost+found", "run hook", "a file", "no volume there", "the hook has ignored it"],
+    ids=["mount point", "lost+found", "run hook", "a file", "no volume there", "ignored", "ignored before a failure"],
 )
 def test_patch_is_given_only_if_a_hook_fails_on_a_mount_point(lines, has_patch, api):
     assert ("kubectl patch" in crash_loop(api, lines, RESTRICTED)["advice"]) is has_patch

@@ -6,5 +6,5 @@
 - difference: '*unhealthyPodEvictionPolicy: "AlwaysAllow" -> absent'
   reason: With that policy, drains in parallel could evict all pods of a healthy group. 0.8.0 did not print it either.
   upgrade-note: "The output no longer has `unhealthyPodEvictionPolicy: AlwaysAllow`"
-- difference: "* initContainers prepare-volume *: absent -> *"
-  reason: Without it, a hook that changes the owner of its directory fails on a new volume. It ends before the service starts.
+- difference: "* annotations new.habitat.sh/recommended: absent -> *"
+  reason: Without it, a hook that changes the owner of its directory fails on a new volume. It changes only an empty volume.

@@ -48,7 +48,6 @@ def test_check_finds_the_changes_of_0_8_0_and_no_recommended_undoes_them():
         ("Deployment/web spec replicas", {"reason": "r"}, ""),
         ("Service/web spec type", {"reason": "r"}, "needs an upgrade-note"),
         ("Deployment/web spec template spec containers web env A value", {"reason": "r"}, "needs an upgrade-note"),
-        ("Deployment/web spec template spec initContainers copy command", {"reason": "r"}, "needs an upgrade-note"),
         ("Service/web spec type", {"reason": "r", "upgrade-note": "unwritten"}, "lack the text"),
         ("Service/web spec type", {"reason": "r", "upgrade-note": "written"}, ""),
     ],

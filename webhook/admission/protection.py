@@ -113,7 +113,7 @@ def read_protection(pod: Mapping[str, Any], injection: InjectionRecord) -> Prote
         declaration=Declaration(_BOOLEANS.get(string(annotations, PREFIX + "stateless")), elects_leader),
         folder=folder,
         place=place_of(pod, container, folder, injection.added.get("volumes", ())),
-        has_other_storage=not plan.is_database and has_other_storage(pod, container),
+        has_other_storage=has_other_storage(pod, container, within=folder if plan.is_database else ""),
         is_database=plan.is_database,
         is_cluster=plan.cluster is not None,
         checks_replication=elects_leader and replication is ReplicationCheck.CHECKED,

@@ -10,7 +10,6 @@ import base64
 import contextlib
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from dataclasses import replace
 from functools import cache, cached_property, partial
 from typing import Any
 
@@ -203,7 +202,8 @@ def _started_pod(reviewed: ReviewedWorkload) -> RingPod:
         "labels": mapping(mapping(injected, "metadata"), "labels"),
         "annotations": annotations_of(injected),
     }
-    return replace(ring_pod({"metadata": metadata, "spec": mapping(injected, "spec")}), has_started=True)
+    has_run_before = {"containerStatuses": [{"name": reviewed.outcome.container, "restartCount": 1}]}
+    return ring_pod({"metadata": metadata, "spec": mapping(injected, "spec"), "status": has_run_before})
 
 
 def _required_keys(reviewed: ReviewedWorkload) -> Iterator[tuple[Source, str]]:

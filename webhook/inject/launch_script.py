@@ -4,6 +4,7 @@ The pod carries `scripts/launch.sh` in an annotation, which the kubelet projects
 
 | step | a pod gets it |
 |---|---|
+| `volume_owner.py` | with the marker of `habitat-webhook new`, and `habitat.sh/data-volume` |
 | `image_files.py` | with an injected emptyDir on /hab/svc or /tmp |
 | `saved_state.py` | in a leader group with data, with `habitat.sh/wait-for-ring`, or if /hab/sup is a volume |
 | `ring_wait.py` | with `habitat.sh/wait-for-ring` |
@@ -19,7 +20,7 @@ from typing import Any
 from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.keys import AWAITED_MEMBERS, LAUNCH_SCRIPT
 from webhook.common.objects.raw import mapping, sequence
-from webhook.inject import config_script, lifecycle, ring_wait, saved_state, shutdown
+from webhook.inject import config_script, lifecycle, ring_wait, saved_state, shutdown, volume_owner
 from webhook.inject.annotations.config_from_env import CONFIG_FROM_ENV, LAUNCHER_VARIABLE, build_template
 from webhook.inject.annotations.consistency import config_variable
 from webhook.inject.annotations.problems import ProblemCollector
@@ -47,14 +48,14 @@ Fields = Mapping[str, Any]
 def prepare(
     spec: SupervisorSpec,
     target: Target,
-    pod_spec: Fields,
+    pod: Fields,
     shell: Shell,
     copy: Copy,
     storage: Storage,
     collector: ProblemCollector,
 ) -> dict[str, str]:
     """Add the volume for the script to `storage`, and return the annotation that has the script, if there is one."""
-    container, options = target.container, spec.options
+    container, options, pod_spec = target.container, spec.options, pod["spec"]
     if options.config_from_env:
         _check_container(spec, container, collector)
     is_replicated = Declaration.of(options).is_replicated
@@ -63,14 +64,15 @@ def prepare(
     waits = options.wait_for_ring == "true" and ring_wait.can_wait(
         spec, pod_spec, shell, storage, _obstacle(container, has_shell=bool(shell.path)), collector
     )
-    path = shell.path if shell.is_known or copy.container or waits else ""
+    owner_step = volume_owner.step(pod, container, spec.service, storage) if options.data_volume else ""
+    path = shell.path if shell.is_known or copy.container or waits or owner_step else ""
     if not path and would_resume and lifecycle.gets_script(target, pod_spec, options):
         path = shell.path  # A leader's data counts for more than the risk that this hook's shell is missing.
     if obstacle := _obstacle(container, has_shell=bool(path)):
         if would_resume:
             collector.advise(PodWarning.LEADER_RESUMES, cure=obstacle)
         return {}
-    steps = [copy.launch_step]
+    steps = [owner_step, copy.launch_step]
     files: list[Fields] = [
         {"path": "launch", "fieldRef": {"fieldPath": f"metadata.annotations['{LAUNCH_SCRIPT}']"}, "mode": 0o555}
     ]

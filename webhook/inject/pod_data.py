@@ -5,12 +5,12 @@ A manifest rarely proves either. So the answer depends on what a wrong guess cos
 | question | it decides | a wrong yes would |
 |---|---|---|
 | `may_have_data` | the long liveness probe | only delay the restart of a hung Supervisor |
-| `PodData.is_expected` | notes of `status`. That about a missing volume needs `is_usual`. | teach users to skip notes |
+| `PodData.is_expected` | the notes of `status` about data | teach users to skip notes |
 | `PodData.is_evident` | warnings at `kubectl apply`, and waits in a rollout | fail pipelines, and hold rollouts |
 | `Declaration.has_data` | whether the autoscaler may discard an injected emptyDir | keep nodes for good |
 | `Declaration.is_replicated` | the scripts and checks of a leader group | change nothing outside such a group |
 
-Each answer implies those above it, except that a declaration is no evidence.
+README.md in this folder has the answers for each kind of pod.
 """
 
 from __future__ import annotations
@@ -31,10 +31,10 @@ Fields = Mapping[str, Any]
 _DATABASE = re.compile(r"(?:consul|elasticsearch|etcd|mysql|postgresql|postgresql-with-ext|rabbitmq|redis)[0-9]*")
 """The services in webhook/common/plans that keep data. The engine reads no files, so a test compares the two."""
 
-_RUNTIME_PATH = re.compile(r"(?:/var)?/run(?:/(?!desktop/|media/|mnt/).*)?|.*\.sock(?:et)?|/dev/log")
-"""Where agents have their sockets. Some systems mount disks at the three exceptions."""
+_RUNTIME_PATH = re.compile(r"(?:/var)?/run(?:/(?!(?:data|desktop|media|mnt)(?:/|$)).*)?|.*\.sock(?:et)?|/dev/log")
+"""Where the agents of a node have their sockets. Some systems mount disks at the four exceptions."""
 
-_SIDE_PATH = re.compile(r"^/var/log(?:/|$)|(?<![a-z])backups?(?![a-z])")
+_SIDE_PATH = re.compile(r"^/var/log(?:/|$)|^(?!/hab/svc/).*/backups?(?![a-z])")
 
 
 class Declaration(NamedTuple):
@@ -75,7 +75,7 @@ class PodData:
     folder: str
     place: Place
     has_other_storage: bool
-    """Whether another persistent volume may have the data. A known database writes only to its data folder."""
+    """Whether another persistent volume may have the data. A known database writes only below its data folder."""
     is_database: bool
     is_cluster: bool
     """These two say what its public plan is known to be."""
@@ -113,6 +113,11 @@ class PodData:
         return (self.is_evident or self.declaration.is_replicated) and not self.is_persistent
 
 
+def is_known_database(service: str) -> bool:
+    """Return whether a service has the name of a public plan that keeps data."""
+    return bool(_DATABASE.fullmatch(service))
+
+
 def may_have_data(pod: Fields, container: Fields, spec: SupervisorSpec) -> bool:
     """Return whether a pod that is not injected yet declares data, can store some, or has the name of a database."""
     options = spec.options
@@ -120,7 +125,7 @@ def may_have_data(pod: Fields, container: Fields, spec: SupervisorSpec) -> bool:
         return False
     if Declaration.of(options).has_data or options.resolve_members == "true":
         return True
-    if options.data_volume or options.data_claim or _DATABASE.fullmatch(spec.service):
+    if options.data_volume or options.data_claim or is_known_database(spec.service):
         return True
     has_volume = place_of(pod, container, data_folder(spec.service)) is not Place.NO_VOLUME
     return has_volume or any(_storage_paths(pod, container))
@@ -137,9 +142,10 @@ def place_of(pod: Fields, container: Fields, folder: str, injected: Collection[s
     return Place.NO_VOLUME
 
 
-def has_other_storage(pod: Fields, container: Fields) -> bool:
-    """Return whether a container can write to a persistent volume that is not for logs or backups."""
-    return any(not any(map(_SIDE_PATH.search, paths)) for paths in _storage_paths(pod, container))
+def has_other_storage(pod: Fields, container: Fields, within: str = "") -> bool:
+    """Return whether a container can write to a persistent volume in a folder, other than one for logs or backups."""
+    inside = (paths for paths in _storage_paths(pod, container) if not within or paths[0].startswith(f"{within}/"))
+    return any(not any(map(_SIDE_PATH.search, paths)) for paths in inside)
 
 
 def _storage_paths(pod: Fields, container: Fields) -> Iterator[tuple[str, str]]:
@@ -147,6 +153,5 @@ def _storage_paths(pod: Fields, container: Fields) -> Iterator[tuple[str, str]]:
     for mount, volume in writable_mounts(pod, sequence(container, "volumeMounts")):
         path, on_node = string(mount, "mountPath"), mapping(volume, "hostPath")
         is_socket = on_node.get("type") in ("Socket", "CharDevice")
-        agent_path = string(on_node, "path") or (path if "csi" in volume else "")
-        if not (is_ephemeral(volume) or is_socket or _RUNTIME_PATH.fullmatch(agent_path)):
+        if not (is_ephemeral(volume) or is_socket or _RUNTIME_PATH.fullmatch(string(on_node, "path"))):
             yield path, string(on_node, "path")

@@ -29,7 +29,7 @@ SEPARATE = "separate servers, each with a part of the data"
     ],
 )
 def test_data_in_var_is_recognized_by_its_names(line, is_data):
-    assert bool(template_with_data_in_var({"hooks/run": line})) is is_data
+    assert bool(template_with_data_in_var({"hooks/run": line}, "ledger")) is is_data
 
 
 def test_data_in_var_gets_the_first_note_until_it_is_on_a_volume(new):
@@ -70,6 +70,8 @@ def test_workload_without_separate_data_gets_no_such_note(options, new):
         (f'echo "dir {DATA}" | server -', True),
         (f'echo "dir {DATA}\nport 80" > server.conf', True),
         (f'{{\n  echo "dir {DATA}"\n}} > server.conf', True),
+        (f'settings() {{\n  echo "dir {DATA}"\n}}\nsettings > server.conf', True),
+        (f'exec > server.conf\necho "dir {DATA}"', True),
         (f'echo "found $(ls {DATA})"', True),
         (f'echo "{DATA}/db"', True),
         (f"debug = {DATA}", True),
@@ -80,9 +82,16 @@ def test_path_that_is_only_printed_is_no_sign_of_data(hook, is_used):
 
 
 def test_note_for_a_server_with_its_home_in_var_leads_to_a_volume_that_keeps_it(new, api):
-    template = f'\ndebug "data = {DATA}"\nexport TOMCAT_HOME="{VAR}/tc"'
+    template = f'\ndebug "data = {DATA}"\nexport LEDGER_HOME="{VAR}/tc"'
     assert "add --storage SIZE --keep-var" in new("acme/ledger", template=template).apply(api).notes
     assert keeps_var(new("acme/ledger", "--storage=1Gi", "--keep-var", template=template))
+
+
+def test_cluster_that_may_run_does_not_get_var_for_a_printed_path(new):
+    def has_mount(*flags):
+        return keeps_var(new("acme/ledger", "--clustered", *flags, template=f'\ndebug "data = {DATA}"'))
+
+    assert (has_mount(), has_mount("--offline")) == (True, False)
 
 
 def test_development_mode_has_the_first_note_and_none_about_loopback(new):
@@ -105,6 +114,7 @@ def test_development_mode_has_the_first_note_and_none_about_loopback(new):
         ("require_password = true", False),
         ('password_file = "/etc/x"', False),
         ('proxy_pass = "http://web"', False),
+        ('fastcgi_pass = "php:9000"', False),
     ],
 )
 def test_password_of_any_package_gets_the_note_about_the_gateway(setting, is_noted, new):

@@ -242,3 +242,9 @@ def test_settings_of_redis_say_how_long_an_isolated_leader_accepts_writes(config
 def test_pod_whose_clock_is_ahead_gets_its_time_from_when_the_controller_has_seen_it_fail(seconds, count):
     pod = numbered_pod(0, has_leader_topology=False, **RESTARTED | {"unready_since": NOW + 3600})
     assert len(list(find_outages([pod], lambda _: {}, lambda _: {}, NOW + seconds, lambda _: NOW))) == count
+
+
+@pytest.mark.parametrize(("ahead", "count"), [(60, 0), (3600, 1)])
+def test_small_skew_is_no_outage_without_the_memory_of_a_controller(ahead, count):
+    pod = numbered_pod(0, has_leader_topology=False, **RESTARTED | {"unready_since": NOW + ahead})
+    assert len(list(find_outages([pod], lambda _: {}, lambda _: {}, NOW))) == count

@@ -28,12 +28,15 @@ CONFIG_GENERATION = PREFIX + "config-generation"
 SWITCHOVER = PREFIX + "switchover"
 SWITCHOVER_REFUSED = PREFIX + "switchover-refused"
 
+RECOMMENDED = "new.habitat.sh/recommended"
+"""Marks the pods of a workload to which `habitat-webhook new` has given the defaults for new workloads."""
+
 EVICTABLE_VOLUMES = "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"
 """The only annotation of another project that the webhook adds to pods."""
 
 WRITTEN: Mapping[str, str] = {
     INJECTED: "A record of what was injected.",
-    LAUNCH_SCRIPT: "The script that runs before each Supervisor, for `config-from-env`, `wait-for-ring`, or restarts.",
+    LAUNCH_SCRIPT: "The script that runs before each Supervisor, for its configuration, its ring, or its volumes.",
     PEERS: "The addresses of the pod's peers, written by the controller.",
     AWAITED_MEMBERS: "The addresses for which a pod with `wait-for-ring` waits, or `none`, written by the controller.",
     CONFIG_GENERATION: "A hash of the mounted configuration. The controller updates it to speed up changes.",

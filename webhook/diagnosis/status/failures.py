@@ -82,15 +82,18 @@ class FailureExaminer:
             log, guards = self._log(pod), self._evidence.safeguards.get(pod.uid)
             siblings = [other for other in pods if other.workload == pod.workload] if log.errors else []
             if guards and (advice := owner_advice(guards.folders, log.errors, siblings)):
-                return advice
+                return f"{_ROLL_BACK} {advice}"
             if log.failed_init:
-                return f"{_ROLL_BACK} {self._init_advice(pod)}"
+                is_latest = log.crashes[-1].hook == "init"
+                return f"{_ROLL_BACK} {self._init_advice(pod, alone=is_latest)}"
         return ""
 
-    def _init_advice(self, pod: RingPod) -> str:
+    def _init_advice(self, pod: RingPod, *, alone: bool = True) -> str:
         container = self._evidence.safeguards[pod.uid].container
         logs = command("kubectl logs {} -n {} -c {}", pod.name, pod.namespace, container)
-        return f"Read the output of the init hook: {logs} | grep -F 'hook[init]'"
+        if alone:
+            return f"Read the output of the init hook: {logs} | grep -F 'hook[init]'"
+        return f"Read the output of both hooks: {logs}"
 
     def _crashing_pods(self, pods: Sequence[RingPod], reported: CrashingPods | None) -> list[RingPod]:
         """Return the pods of a group that are in a crash loop, according to the controller or to their logs.
@@ -134,7 +137,7 @@ class FailureExaminer:
             message = describe_crash_loop(group, hook, max(highest, self._crash_count(alike)))
             message += f", most recently with {last.exit_status}" if last else ""
             if hook == "run" and (init := next(filter(None, (self._log(pod).failed_init for pod in alike)), None)):
-                message = f"the init hook has failed with {init.exit_status}, and since then {message}"
+                message += f", after the init hook had failed with {init.exit_status}"
             yield Finding(
                 RingCode.CRASH_LOOP,
                 f"{format_names(names) if alike else f'{unnamed} more'}: {message}",

@@ -22,6 +22,8 @@ from webhook.rings.core.pods import RingPod
 
 _LINK = f"{DOCS_URL}/data-volumes.md#hooks-that-must-own-their-directories"
 _NOT_PERMITTED = "Operation not permitted"
+_LAST_LINES = 4
+"""`mysql_install_db` explains its failure in three more lines."""
 
 Fields = Mapping[str, Any]
 
@@ -58,7 +60,8 @@ def read_mounted_folders(pod: Fields, container: Fields, injection: InjectionRec
 def owner_advice(folders: MountedFolders, errors: Sequence[str], pods: Sequence[RingPod]) -> str:
     """Return the advice for the pods of a workload, or "" unless their failing hook has printed such an error."""
     refused = [path for path in folders.mounts if any(_is_refusal(line, path) for line in errors)]
-    if not refused:
+    # A hook can ignore an error, and fail later. The patch without root hides data, so it needs more proof.
+    if not (refused and (folders.can_change_owner or any(_NOT_PERMITTED in line for line in errors[-_LAST_LINES:]))):
         return ""
     cause = f"The hook must own {join_names(refused)}, which a volume provides."
     if folders.can_change_owner:

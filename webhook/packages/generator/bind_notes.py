@@ -26,7 +26,7 @@ def bind_notes(description: Description, workload: WorkloadOptions) -> Iterator[
         )
     yield from _export_notes(description, workload)
     yield from _rollout_note(description, workload)
-    if (hook := description.hook_with_own_members) and not workload.is_known_cluster:
+    if (hook := description.hook_with_own_members) and not workload.plan.cluster:
         yield (
             f"{hook} of the package lists svc.members, so all pods restart the service at once whenever one of them is "
             f"added or replaced: move that list into a file in config, and add a reconfigure hook ({_BINDS_PAGE})"

@@ -8,7 +8,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any, Self
 
-from webhook.common.names.keys import PREFIX
+from webhook.common.names.keys import PREFIX, RECOMMENDED
 from webhook.common.objects.raw import annotations_of, mapping, sequence, string
 from webhook.common.plans.members import MEMBERS_VARIABLE
 from webhook.inject import uninject
@@ -16,7 +16,6 @@ from webhook.inject.lifecycle import DEFAULT_GRACE_SECONDS
 from webhook.packages.generator.fields import SELECTOR, FieldPath, Fields, split_object
 
 USER_TOML = "user.toml"
-RECOMMENDED = "new.habitat.sh/recommended"
 """The annotation of a pod template that has the presets for new workloads. The next run of `new` then keeps them."""
 _LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 _WITHOUT_MANIFEST = ("kubectl-set", "kubectl-patch", "kubectl-edit", "kubectl-expose", "rollouts-controller")
@@ -159,10 +158,6 @@ class StoredWorkload(StoredObject):
     def container(self) -> Mapping[str, Any]:
         """The container that `new` has printed, which has the name of the workload."""
         return _named(mapping(self.template, "spec"), "containers", string(mapping(self.raw, "metadata"), "name"))
-
-    def init_container(self, name: str) -> Mapping[str, Any]:
-        """Return an init container of the pod template, or {}."""
-        return _named(mapping(self.template, "spec"), "initContainers", name)
 
     def option(self, name: str) -> str:
         """Return an annotation of the pod template, by its name without our prefix."""

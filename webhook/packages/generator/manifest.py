@@ -18,7 +18,6 @@ from webhook.common.plans.model import Variable
 from webhook.inject import lifecycle
 from webhook.inject.annotations.variables import escape_references
 from webhook.inject.startup import PROBE_TIMEOUT_SECONDS
-from webhook.packages.generator.containers import init_container_lines, resource_lines, security_lines
 from webhook.packages.generator.data_notes import data_warning
 from webhook.packages.generator.existing import USER_TOML
 from webhook.packages.generator.headless_service import GENERATED
@@ -32,6 +31,7 @@ from webhook.packages.generator.model import (
 )
 from webhook.packages.generator.mounts import config_map_key, mount_lines
 from webhook.packages.generator.pod_annotations import MAX_COMMENT_WIDTH, annotation_lines
+from webhook.packages.generator.resources import plan_requests
 from webhook.packages.generator.settings import LAST_CONFIG_FLAGS
 from webhook.packages.hooks import hook_files
 from webhook.packages.images.building.system import HAB_ID, SERVICE_ID
@@ -108,18 +108,21 @@ def _workload_lines(description: Description, workload: WorkloadOptions, ports: 
     if workload.needs_majority:
         yield from _topology_spread(workload)
     yield from _pod_security(description, workload, ports)
-    yield from init_container_lines(description, workload)
+    if workload.storage and workload.database and workload.database.needs_empty_volume:
+        yield from _volume_cleaner(workload)
+    elif workload.cluster and workload.cluster.start_delay:
+        yield from _start_delay(description, workload, workload.cluster.start_delay)
     yield "      containers:"
     yield f"        - name: {name}"
     if workload.image == f"{default_repository(package)}:{release.tag}":
         yield "          # The nodes need this image. To pull it from your registry, write the registry before it."
     yield f"          image: {render_scalar(workload.image)}"
     yield from _container_ports(ports)
-    yield from resource_lines(description, workload)
+    yield from _resources(description, workload)
     yield from _variables(workload)
     if workload.ready_command:
         yield from _readiness_probe(workload.ready_command)
-    yield from security_lines(workload)
+    yield from _container_security(workload)
     yield from mount_lines(description, workload)
     if workload.storage:
         yield "  volumeClaimTemplates:"
@@ -154,6 +157,44 @@ def _grace_period(workload: WorkloadOptions) -> Iterator[str]:
     seconds = lifecycle.grace_for(workload.shutdown_timeout or 0, sleep)
     if seconds > lifecycle.DEFAULT_GRACE_SECONDS:
         yield f"      terminationGracePeriodSeconds: {seconds}  # includes the package's time to stop"
+
+
+def _volume_cleaner(workload: WorkloadOptions) -> Iterator[str]:
+    yield "      initContainers:"
+    yield "        # The service initializes only an empty folder. This keeps a lost+found that has recovered files."
+    yield "        - name: remove-lost-found"
+    yield f"          image: {render_scalar(workload.image)}"
+    yield '          command: [/bin/sh, -c, "rmdir /data/lost+found || true"]'
+    yield "          volumeMounts:"
+    yield "            - {name: data, mountPath: /data}"
+    yield from _container_security(workload)
+
+
+def _start_delay(description: Description, workload: WorkloadOptions, seconds: int) -> Iterator[str]:
+    yield "      initContainers:"
+    yield "        # The service can hang at its start while DNS still gives the other members its old address."
+    yield "        - name: wait-for-dns"
+    yield f"          image: {render_scalar(workload.image)}"
+    yield f'          command: [/bin/sh, -c, "sleep {seconds}"]'
+    yield from _resources(description, workload)
+    yield from _container_security(workload)
+
+
+def _resources(description: Description, workload: WorkloadOptions) -> Iterator[str]:
+    reason = "a node evicts pods without requests first; raise them as the data grows"
+    if workload.resources:
+        yield f"          resources:  # {reason}"
+        yield from (f"            {flow_entry(key, value)}" for key, value in workload.resources.items())
+    elif requests := plan_requests(description, workload):
+        yield f"          # resources:  # {reason}"
+        yield f"          #   {flow_entry('requests', requests)}"
+
+
+def _container_security(workload: WorkloadOptions) -> Iterator[str]:
+    if workload.restricted:
+        yield "          securityContext:"
+        yield "            allowPrivilegeEscalation: false"
+        yield "            capabilities: {drop: [ALL]}"
 
 
 def _variables(workload: WorkloadOptions) -> Iterator[str]:

@@ -99,7 +99,7 @@ class WorkloadOptions:
     keeps_var: bool = False
     """Whether the volume also has the service's folder var."""
     prepares_volume: bool = False
-    """Whether an init container gives the empty folders of the volume to the service's user."""
+    """Whether the pods get the marker for which the webhook gives an empty volume to the service's user."""
     gateway_auth: str = ""
     shutdown_timeout: int | None = None
     """The seconds to stop that the package asks for, unless the running workload has its own time."""

@@ -30,6 +30,7 @@ from webhook.packages.images.habitat.ports import loopback_settings, split_words
 
 _STOPPING = "stopping.md"
 _PASSWORD_ENDINGS = ("pass", "passphrase", "passwd", "password", "pw", "secret", "token", "apikey", "secretkey")
+_OTHER_ENDINGS = ("bypass", "proxypass", "cgipass", "sgipass", "grpcpass")
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,7 +52,10 @@ def all_notes(manifest: Manifest, existing: Existing, preflight: Preflight) -> I
     yield from preflight.warnings
     if preflight.is_offline and not workload.license:
         yield "the pods start only if you accept Chef's license: add --accept-license"
-    yield from _notes_about_clients(description, workload, existing)
+    yield from bind_notes(description, workload)
+    if not options or options.discovery == "services":
+        yield from discovery_notes(description, workload, existing.workload)
+    yield from _notes_about_ports(description, workload, existing)
     yield from request_notes(description, workload, existing)
     yield from memory_notes(description, workload, existing)
     yield from setting_notes(description, workload)
@@ -84,9 +88,7 @@ def _notes_about_data(description: Description, workload: WorkloadOptions, exist
     yield from _secret_notes(workload, existing)
 
 
-def _notes_about_clients(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
-    yield from bind_notes(description, workload)
-    yield from discovery_notes(description, workload, existing.workload)
+def _notes_about_ports(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
     if not workload.is_in_development_mode(description):
         yield from _reachability_notes(description, workload)
     yield from missing_port_notes(description, workload, existing)
@@ -172,7 +174,8 @@ def _gateway_notes(workload: WorkloadOptions, existing: Existing) -> Iterator[st
 def _is_password(path: SettingPath, value: object) -> bool:
     """Guess from its name whether a setting of any package has a password."""
     name = "".join(split_words(path[-1]))
-    return isinstance(value, str) and bool(value) and name.endswith(_PASSWORD_ENDINGS) and "://" not in value
+    is_named_so = name.endswith(_PASSWORD_ENDINGS) and not name.endswith(_OTHER_ENDINGS)
+    return is_named_so and isinstance(value, str) and bool(value) and "://" not in value
 
 
 def _unknown_group_notes(workload: WorkloadOptions, existing: Existing) -> Iterator[str]:

@@ -21,7 +21,6 @@ from webhook.common.plans.members import MEMBERS_VARIABLE, SIZE_VARIABLE
 from webhook.common.plans.self_fencing import DEFAULT_SECONDS
 from webhook.common.runtime.errors import CommandError
 from webhook.common.text import list_names
-from webhook.packages.generator import volume_owner
 from webhook.packages.generator.existing import StoredWorkload
 from webhook.packages.generator.fields import (
     ANNOTATIONS,
@@ -67,7 +66,7 @@ def keep_own_edits(
 
     decided = set(_command_fields(description, workload, running, printed, live))
     kept = {path: value for path, value in live.items() if printed.get(path) != value and not _is_below(path, decided)}
-    kept |= _init_container_fields(workload, running, live)
+    kept |= _patch_images(workload, running, live)
     if not kept:
         return manifest, []
     # Another order of variables or volumes would cause a rollout.
@@ -90,14 +89,10 @@ def _live_fields(running: StoredWorkload, applied: Fields, *, is_update: bool) -
     return {path: value for path, value in running.fields.items() if belongs(path)}
 
 
-def _init_container_fields(workload: WorkloadOptions, running: StoredWorkload, live: Fields) -> Fields:
-    """Return the fields of init containers that follow the service's container."""
+def _patch_images(workload: WorkloadOptions, running: StoredWorkload, live: Fields) -> Fields:
+    """Return the new image for the init containers of our patches that have had the image of the service."""
     images = ((*POD, "initContainers", name, "image") for name in PATCH_CONTAINERS)
-    fields: Fields = {path: workload.image for path in images if live.get(path, "") == running.container.get("image")}
-    resources = live.get((*_container(workload), "resources"))
-    if resources and workload.prepares_volume and not running.init_container(volume_owner.CONTAINER):
-        fields[*POD, "initContainers", volume_owner.CONTAINER, "resources"] = resources  # A quota may require them.
-    return fields
+    return {path: workload.image for path in images if live.get(path, "") == running.container.get("image")}
 
 
 def _option(name: str) -> FieldPath:
@@ -119,11 +114,6 @@ def _command_fields(
     container = _container(workload)
     yield from (_REPLICAS, (*container, "image"), CONFIG)  # `settings` has merged the configuration.
     yield from ((*POD, "initContainers", name) for name in ("remove-lost-found", "wait-for-dns"))
-    preparer = (*POD, "initContainers", volume_owner.CONTAINER)
-    if workload.prepares_volume:
-        yield from ((*preparer, field) for field in ("image", "command", "volumeMounts"))
-    else:
-        yield preparer
     yield ("spec", "volumeClaimTemplates", "data", "spec", "resources")
     if workload.setup.hooks and not workload.own_hooks_volume:
         yield from ((*POD, "volumes", "hooks"), (*container, "volumeMounts", HOOKS_FOLDER))

@@ -10,9 +10,9 @@ import rtoml
 from webhook.common.commands import command
 from webhook.common.manifests.scalars import render_scalar
 from webhook.common.manifests.write import entry_lines
+from webhook.common.names.keys import RECOMMENDED
 from webhook.common.objects.image_reference import ImageReference, release_number
 from webhook.common.text import PROGRAM, escape_controls, truncate
-from webhook.packages.generator.existing import RECOMMENDED
 from webhook.packages.generator.maintenance import FENCED_AFTER
 from webhook.packages.generator.model import (
     WorkloadOptions,
@@ -61,6 +61,8 @@ def annotation_lines(description: Description, workload: WorkloadOptions) -> Ite
         yield "habitat.sh/config-update: rollout  # a changed ConfigMap or Secret restarts no running member"
     if workload.is_recommended:
         yield f'{RECOMMENDED}: "true"  # the next run of `new` keeps the settings for a new workload'
+    elif workload.prepares_volume:
+        yield f'{RECOMMENDED}: "true"  # the service\'s user gets the volume while that is empty'
     for name, text in workload.plan_annotations.items():
         yield from entry_lines(name, text, 0)
     if port := required_port(description, workload):

@@ -28,7 +28,8 @@ def keeps_var(description: Description, workload: WorkloadOptions, existing: Exi
         return workload.var_flag
     is_absent = existing.is_new or existing.has_only_claims
     has_evidence = description.hooks is not None or bool(workload.plan.data_in_var)
-    is_default = bool(workload.cluster or (is_absent and has_evidence))
+    # A cluster may run without the mount if an earlier release has taken its package's messages for a sign of data.
+    is_default = (bool(workload.cluster) and not description.prints_data_path) or (is_absent and has_evidence)
     return is_default and bool(_reason_to_keep(description, workload, existing))
 
 

@@ -18,6 +18,8 @@ PAUSE_SECONDS = 60.0
 """A workload that has had no pod for longer starts anew, as after it was scaled to zero."""
 
 _MAX_SKEW_SECONDS = 5.0
+_MAX_SKEW_WITHOUT_MEMORY_SECONDS = 300.0
+"""The clock of `status` may be behind, too, and then every pod that restarts would seem to be an outage."""
 _RENEWAL_SECONDS = 600
 """The stored times expire after twice this, because no controller may be left to remove them."""
 
@@ -41,9 +43,10 @@ def without_future_time(pod: RingPod, now: float, remembered: float) -> RingPod:
 
     `remembered` is since when the controller has seen no Ready pod. Without it, the pod gets no time to recover.
     """
-    if (last_ready(pod) or 0.0) <= now + _MAX_SKEW_SECONDS:
+    has_memory = remembered <= now
+    if (last_ready(pod) or 0.0) <= now + (_MAX_SKEW_SECONDS if has_memory else _MAX_SKEW_WITHOUT_MEMORY_SECONDS):
         return pod
-    return replace(pod, accepted_at=0.0, unready_since=max(pod.created, remembered if remembered <= now else 0.0))
+    return replace(pod, accepted_at=0.0, unready_since=max(pod.created, remembered if has_memory else 0.0))
 
 
 def replaced_pods(present: Sequence[RingPod], finished: Iterable[RingPod]) -> list[RingPod]:

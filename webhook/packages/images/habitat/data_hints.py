@@ -1,12 +1,13 @@
 """Guess from the files of a package whether its service keeps data in var, and how it finds its other members.
 
-A package declares neither, so these guesses lead only to notes.
+A package declares neither, so these are only guesses.
 """
 
 from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from itertools import pairwise
 
 from webhook.common.plans.members import MEMBERS_VARIABLE
 from webhook.packages.images.habitat.ports import split_words
@@ -14,8 +15,6 @@ from webhook.packages.images.habitat.ports import split_words
 _VAR_PATH = re.compile(
     r"(?:\{\{[ ~]*+pkg\.svc_(?:var_path[ ~]*+\}++|path[ ~]*+\}++/var)|/hab/svc/[\w-]++/var)(?![\w-])"
 )
-_MESSAGE = re.compile(r"""(?:echo|debug|printf) ++(?![=:]|["']?(?:\{\{|\$|/hab/))[^>|;&`]*+(?<!\\)(?:>&2)?""")
-_REDIRECTED_BLOCK = re.compile(r"(?:[})]|done|fi) *+[>|]")
 _ASSIGNED_NAME = re.compile(r"""(?<![\w.-])([\w.-]++)["' \t]*+([=:]?)[>"'\[{ \t]*+$""")
 _SUBPATH = re.compile(r'"?([\w./-]*)')
 _DATA_WORDS = frozenset({"data", "database", "datadir", "db", "dbpath", "sqlite", "state", "storage", "store"})
@@ -29,14 +28,14 @@ _MEMBER_SETTING = re.compile(
 )
 
 
-def template_with_data_in_var(texts: Mapping[str, str]) -> str:
+def template_with_data_in_var(texts: Mapping[str, str], service: str) -> str:
     """Return the path of a file that seems to put data into the service's folder var, or ""."""
-    return next((path for path, text in texts.items() if any(map(_puts_data_in_var, code_lines(text)))), "")
+    return next((path for path, text in texts.items() if _puts_data_in_var(text, service)), "")
 
 
 def template_with_peers(texts: Mapping[str, str]) -> str:
     """Return the path of a file that reads the other members from the Supervisor or from our variable, or ""."""
-    return next((path for path, text in texts.items() if any(map(_GROUP_REFERENCE.search, code_lines(text)))), "")
+    return next((path for path, text in texts.items() if any(map(_GROUP_REFERENCE.search, _code_lines(text)))), "")
 
 
 def follows_leader(texts: Mapping[str, str]) -> bool:
@@ -49,25 +48,16 @@ def may_list_members(setting: str) -> bool:
     return bool(_MEMBER_SETTING.search(" ".join(split_words(setting))))
 
 
-def code_lines(text: str) -> list[str]:
-    """Return the lines of a file, without its comments and without the commands that only print a message."""
-    lines = [line for line in map(str.strip, text.splitlines()) if not line.startswith(("#", ";", "//"))]
-    may_write_files = any(map(_REDIRECTED_BLOCK.match, lines))
-    return [line for line in lines if may_write_files or not _is_message(line)]
+def _code_lines(text: str) -> list[str]:
+    return [line for line in text.splitlines() if not line.lstrip().startswith(("#", ";", "//", "echo ", "debug "))]
 
 
-def _is_message(line: str) -> bool:
-    """Return False for a command whose text starts with a path, which a function may return in this way."""
-    is_complete = line.count('"') % 2 == 0 and "$(" not in line
-    return is_complete and bool(_MESSAGE.fullmatch(line))
+def _puts_data_in_var(text: str, service: str) -> bool:
+    mentions = (pair for line in _code_lines(text) for pair in pairwise(_VAR_PATH.split(line)))
+    return any(_is_path_for_data(before, after, service) for before, after in mentions)
 
 
-def _puts_data_in_var(line: str) -> bool:
-    parts = _VAR_PATH.split(line)
-    return any(map(_is_path_for_data, parts, parts[1:]))
-
-
-def _is_path_for_data(before: str, after: str) -> bool:
+def _is_path_for_data(before: str, after: str, service: str) -> bool:
     """Judge one mention of var by the name before it, and by the path below it."""
     name, operator = match.groups() if (match := _ASSIGNED_NAME.search(before)) else ("", "")
     subpath = match[1].strip("/") if (match := _SUBPATH.match(after)) else ""
@@ -75,5 +65,6 @@ def _is_path_for_data(before: str, after: str) -> bool:
     # A service with several directories for its log, as in Kafka's log.dirs, stores records in them.
     if words & _SCRATCH_WORDS or (words & _LOG_WORDS and "dirs" not in words):
         return False
-    is_own_directory = bool(operator) and name != "HOME" and (not subpath or name.endswith("_HOME"))
+    is_own_home = name.endswith("_HOME") and service.lower().startswith(name.removesuffix("_HOME").lower())
+    is_own_directory = bool(operator) and name != "HOME" and (not subpath or is_own_home)
     return is_own_directory or bool(words & _DATA_WORDS)

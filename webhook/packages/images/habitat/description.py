@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
 from webhook.common.objects.raw import sequence, string
 from webhook.inject.annotations.toml_syntax import parse_toml
-from webhook.packages.images.habitat.data_hints import code_lines, template_with_data_in_var
+from webhook.packages.images.habitat.data_hints import template_with_data_in_var
 from webhook.packages.images.habitat.plan import Plan
 from webhook.packages.images.habitat.ports import Port, find_ports, port_number
 from webhook.packages.images.habitat.release import Package, Release
@@ -18,6 +18,8 @@ from webhook.packages.images.habitat.reloading import BindUse
 DEFAULT_SHUTDOWN_SECONDS = 8
 _EXEC = re.compile(r"[ ;&)]exec ++(?:[0-9]?[<>]++&? *+\S++ *+){0,9}+[^ ;]")
 _COMPOSED_DATA_PATH = re.compile(r"""svc_path[ ~]*+\}*+["']?/data(?![\w.-])""")
+_MESSAGE = re.compile(r"""(echo|debug|printf) ++(?![=:]|["']?(?:\{\{|\$|/hab/))[^>|;&`]*+(?<!\\)(>&2)?""")
+_REDIRECTED_OUTPUT = re.compile(r"(?:[})]|done|fi) *+[>|]|exec ++1?>(?!&)")
 _TAG = re.compile(r"\{\{[^{}]*\}\}")
 _REFERENCE = re.compile(r"(?<![\w-])cfg((?:[./](?:[\w-]+|\[[^][]*\]))*)(?![\w-])")
 _SEGMENT = re.compile(r"""\["?([^]["]*)"?\]|([\w-]+)""")
@@ -91,6 +93,9 @@ class Description:
     composes_data_path: bool = False
     """Whether it names its data folder only as `data` below the path of the service, which 0.7.0 did not recognize."""
 
+    prints_data_path: bool = False
+    """Whether it names its data folder only in messages, which releases up to 0.9.0 took for a sign of data."""
+
     @property
     def plan_name(self) -> str:
         """The origin and the name of the package, without a version."""
@@ -105,7 +110,7 @@ class Description:
         config, exports = parse_config(default_toml) if is_known else None, plan.entries("pkg_exports") or {}
         ports = find_ports(_exposed_ports(sequence(metadata, "exposes"), plan, exports), exports, config)
         hints = (metadata.get("is_a_service") is True, ports, default_toml.strip(), plan.has("pkg_svc_run"))
-        source = f"{plan.source}\n{default_toml}"
+        source, texts = f"{plan.source}\n{default_toml}", {"default.toml": default_toml, "plan": plan.source}
         keeps_data = uses_data_folder(source, package.name)
         return cls(
             package,
@@ -119,7 +124,8 @@ class Description:
             plan.word("pkg_svc_user") or "",
             any(hints),
             keeps_data,
-            template_with_data_in_var=template_with_data_in_var({"default.toml": default_toml, "plan": plan.source}),
+            template_with_data_in_var=template_with_data_in_var(texts, package.name),
+            prints_data_path=not keeps_data and mentions_data_folder(source, package.name),
             composes_data_path=keeps_data and not names_data_folder(source, package.name),
             shutdown_timeout=shutdown_timeout(
                 plan.word("pkg_shutdown_timeout_sec") or "", has_signal=plan.has("pkg_shutdown_signal")
@@ -142,6 +148,11 @@ def starts_child(hook: str) -> bool:
 
 def uses_data_folder(text: str, service: str) -> bool:
     """Return whether a plan, a hook, or a template refers to the service's data folder in a line that has an effect."""
+    return mentions_data_folder("\n".join(_without_messages(text)), service)
+
+
+def mentions_data_folder(text: str, service: str) -> bool:
+    """Return whether a text refers to the service's data folder outside of comments."""
     return names_data_folder(text, service) or any(map(_COMPOSED_DATA_PATH.search, _effective_lines(text)))
 
 
@@ -152,7 +163,21 @@ def names_data_folder(text: str, service: str) -> bool:
 
 def _effective_lines(text: str) -> Iterable[str]:
     # The script that `hab pkg build` writes for pkg_svc_run sets HOME to the data folder for every service.
-    return (line for line in code_lines(text) if not line.startswith("export HOME="))
+    return (line for line in text.splitlines() if not line.lstrip().startswith(("#", "export HOME=")))
+
+
+def _without_messages(text: str) -> Iterator[str]:
+    """Yield the lines of a script, except for commands that only print text for people.
+
+    The output of a function or of a redirected block may end up in a file, and so may a text that starts with a path.
+    """
+    lines = [line.strip() for line in text.splitlines()]
+    is_redirected, depth = any(map(_REDIRECTED_OUTPUT.match, lines)), 0
+    for line in lines:
+        depth = max(0, depth + line.endswith("{") - line.startswith("}"))
+        command = _MESSAGE.fullmatch(line) if line.count('"') % 2 == 0 and "$(" not in line else None
+        if not (command and (command[1] == "debug" or command[2] or not (is_redirected or depth))):
+            yield line
 
 
 def referenced_settings(templates: Iterable[str]) -> frozenset[tuple[str, ...]]:

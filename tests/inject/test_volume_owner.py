@@ -1,0 +1,72 @@
+"""Test which pods give an empty volume to the service's user, and what the script does."""
+
+import os
+import subprocess
+
+import pytest
+
+from testbed.samples.pods import a_pod, patched, with_redis
+from webhook.common.names.keys import LAUNCH_SCRIPT, RECOMMENDED
+
+
+def script(service="ledger", marker="true", volume="own", **container):
+    mounts = [{"name": "own", "mountPath": f"/hab/svc/{service}/var", "subPath": "var"}]
+    volumes = [{"name": "own", "persistentVolumeClaim": {"claimName": "data"}}]
+    options = {"service": service} | ({"data_volume": volume} if volume else {})
+    pod = a_pod(with_redis(**options), spec={"volumes": volumes}, volumeMounts=mounts, **container)
+    pod["metadata"]["annotations"][RECOMMENDED] = marker
+    return patched(pod)["metadata"]["annotations"].get(LAUNCH_SCRIPT, "")
+
+
+@pytest.mark.parametrize(
+    ("difference", "has_step"),
+    [
+        ({}, True),
+        ({"securityContext": {"readOnlyRootFilesystem": True}}, True),
+        ({"marker": "false"}, False),
+        ({"service": "etcd"}, False),
+        ({"volume": ""}, False),
+        ({"securityContext": {"runAsUser": 42}}, False),
+        ({"securityContext": {"capabilities": {"drop": ["SETUID"]}}}, False),
+    ],
+    ids=str,
+)
+def test_step_needs_the_marker_a_volume_and_a_supervisor_that_changes_the_user(difference, has_step):
+    assert ("chown" in script(**difference)) is has_step
+
+
+def run(files, root, broken=""):
+    """Return the words that `chown` and then `hab` are called with."""
+    service, programs = root / "hab/svc/ledger", root / "bin"
+    for path in ("data/var/", "var/", *files):
+        (service / path).parent.mkdir(parents=True, exist_ok=True)
+        (service / path).mkdir() if path.endswith("/") else (service / path).write_text("keeper")
+    programs.mkdir()
+    bodies = {"chown": "echo $2:${3##*/}", "hab": "echo $1"} | ({broken: "exit 1"} if broken else {})
+    for name, body in bodies.items():
+        (programs / name).write_text(f"#!/bin/sh\n{body}")
+        (programs / name).chmod(0o755)
+    command = ["/bin/sh", "-c", script().replace(" /hab/", f" {root}/hab/")]
+    return subprocess.check_output(command, env={"PATH": f"{programs}:{os.environ['PATH']}"}, text=True).split()
+
+
+@pytest.mark.parametrize(
+    ("files", "changed"),
+    [
+        ([], ["hab:data", "hab:var"]),
+        (["data/lost+found/"], ["hab:data", "hab:var"]),
+        (["../../pkgs/acme/ledger/1.0/2026/SVC_USER"], ["keeper:data", "keeper:var"]),
+        (["data/lost+found/#12"], ["hab:var"]),
+        (["data/.hidden"], ["hab:var"]),
+        (["data/empty directory/"], ["hab:var"]),
+        (["data/var/db", "var/db"], []),
+    ],
+    ids=str,
+)
+def test_script_changes_only_empty_directories(files, changed, tmp_path):
+    assert run(files, tmp_path) == [*changed, "sup"]
+
+
+@pytest.mark.parametrize("broken", ["chown", "find"])
+def test_supervisor_starts_although_a_program_fails(broken, tmp_path):
+    assert run([], tmp_path, broken) == ["sup"]

@@ -1,0 +1,16 @@
+# A step of launch.sh, for a pod that starts as root, has the marker of `habitat-webhook new`, and has a data
+# volume. The Supervisor gives the directories data and var to the service only if it creates them, so a hook's
+# `chown` fails on a new volume. A directory with files keeps its owner. A failure must not keep the Supervisor from starting.
+(
+  for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
+  user=hab
+  for file in /hab/pkgs/*/__SERVICE__/*/*/SVC_USER; do [ -s "$file" ] && read -r user <"$file"; done
+  # shellcheck disable=SC2043 # There can be two.
+  for dir in __FOLDERS__; do
+    # A new ext4 volume has lost+found, and `--keep-var` adds var. The directory is empty if find prints nothing else.
+    # shellcheck disable=SC3067 # All supported shells have -O.
+    [ -O "$dir" ] && [ "$(find "$dir" ! -path "$dir/lost+found" ! -path "$dir/var" | head -n 2)" = "$dir" ] &&
+      # The group and the mode stay, so that the kubelet finds fsGroup applied, and does not visit every file.
+      chown -R "$user" "$dir"
+  done
+) 2>/dev/null
