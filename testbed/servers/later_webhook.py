@@ -24,9 +24,12 @@ _MARK = "example.com/mutated"
 
 @contextlib.contextmanager
 def later_webhook(
-    cluster: Cluster, namespace: str, change: Change, folder: Path, *, repeats: bool = False
+    cluster: Cluster, namespace: str, change: Change, folder: Path, *, repeats: bool = False, is_first: bool = False
 ) -> Iterator[None]:
-    """Apply a change to the new pods of a namespace. With `repeats`, it is also applied after our second call."""
+    """Apply a change to the new pods of a namespace. With `repeats`, it is also applied after our second call.
+
+    With `is_first`, the API server calls this webhook before ours instead.
+    """
 
     def respond(request: Request) -> None:
         review = orjson.loads(request.body)
@@ -45,13 +48,13 @@ def later_webhook(
     files.issue()
     with (
         scripted(respond, files) as server,
-        cluster.temporary(_configuration(server.url, files.ca, namespace, repeats)),
+        cluster.temporary(_configuration(server.url, files.ca, namespace, repeats, "aa" if is_first else "zz")),
     ):
         cluster.wait("the other webhook to be called", is_called)
         yield
 
 
-def _configuration(url: str, ca: Path, namespace: str, repeats: bool) -> dict[str, Any]:
+def _configuration(url: str, ca: Path, namespace: str, repeats: bool, prefix: str) -> dict[str, Any]:
     webhook = {
         "name": "later.example.com",
         "clientConfig": {"url": url, "caBundle": base64.b64encode(ca.read_bytes()).decode()},
@@ -65,6 +68,6 @@ def _configuration(url: str, ca: Path, namespace: str, repeats: bool) -> dict[st
     return {
         "apiVersion": "admissionregistration.k8s.io/v1",
         "kind": "MutatingWebhookConfiguration",
-        "metadata": {"name": f"zz-{namespace}"},  # The API server calls configurations in the order of their names.
+        "metadata": {"name": f"{prefix}-{namespace}"},  # The API server calls configurations by their names.
         "webhooks": [webhook],
     }

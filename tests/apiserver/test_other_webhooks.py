@@ -8,7 +8,8 @@ from testbed.controlplane.manifests import annotated_pod
 from testbed.processes.admission import dry_run
 from testbed.samples import other_webhooks as others
 from testbed.servers.later_webhook import later_webhook
-from webhook.inject import startup
+from webhook.common.names.keys import EVICTABLE_VOLUMES
+from webhook.inject import startup, uninject
 
 ANNOTATIONS = {"habitat.sh/package": "acme/web", "habitat.sh/files-secret": "files"}
 HOOK = {"preStop": {"exec": {"command": ["/bin/sh", "-c", "sleep 2"]}}}
@@ -60,3 +61,26 @@ def test_pod_keeps_its_args_and_probes_behind_a_webhook_that_changes_everything(
     assert container["lifecycle"] == HOOK
     restored = [(copier["image"], copier["securityContext"]["seccompProfile"]) for copier in copiers]
     assert restored == [(container["image"], {"type": "RuntimeDefault"})] * 2
+
+
+@pytest.mark.parametrize("is_first", [True, False], ids=["before ours", "after ours"])
+def test_autoscaler_may_discard_the_volumes_of_both_webhooks_unless_the_user_lists_them(
+    is_first, installed, tmp_path
+) -> None:
+    def add_volume(pod):
+        """See MarkVolumeAsSafeToEvictForAutoscaler in DataDog/datadog-agent."""
+        annotations = pod["metadata"].setdefault("annotations", {})
+        annotations[EVICTABLE_VOLUMES] = ",".join(filter(None, (annotations.get(EVICTABLE_VOLUMES), "datadog")))
+        pod["spec"].setdefault("volumes", []).append({"name": "datadog", "emptyDir": {}})
+
+    def listed(pod):
+        return sorted(pod["metadata"]["annotations"][EVICTABLE_VOLUMES].split(","))
+
+    cluster = installed.cluster
+    with installed.namespace() as namespace, later_webhook(cluster, namespace, add_volume, tmp_path, is_first=is_first):
+        pod = dry_run(cluster, namespace, annotated_pod(ANNOTATIONS))
+        own = dry_run(cluster, namespace, annotated_pod(ANNOTATIONS | {EVICTABLE_VOLUMES: "mine"}))
+    scratch = sorted(volume["name"] for volume in pod["spec"]["volumes"] if "emptyDir" in volume)
+    assert (listed(pod), listed(own)) == (scratch, ["datadog", "mine"])
+    assert len(scratch) > 1
+    assert "datadog" in listed(uninject(pod))

@@ -362,7 +362,7 @@ class _Injection:
         if spec.options.resolve_members == "true":
             member_dns.write(patch, self.spec, self.context, collector)
         check_pod(self.spec, spec.options.discovery, collector)
-        return eviction.desired_annotations(self.annotations, spec, storage, collector) | script, shell
+        return eviction.desired_annotations(self.pod, spec, storage, collector) | script, shell
 
     def _managed_token(
         self, spec: SupervisorSpec, target: Target, own_settings: ContainerSettings, ring: Ring, shell: Shell
@@ -379,8 +379,9 @@ class _Injection:
     def _write_record(self, spec: SupervisorSpec, target: Target, annotations: dict[str, str]) -> InjectionRecord:
         """Record in the pod what was written into it."""
         patch, settings = self.patch, self.context.settings
-        if annotations:
-            patch.remember("annotations", annotations, annotations.values())
+        is_shared = EVICTABLE_VOLUMES in self.annotations  # Another webhook's list must outlive `uninject`.
+        if own := {key: text for key, text in annotations.items() if not (is_shared and key == EVICTABLE_VOLUMES)}:
+            patch.remember("annotations", own, own.values())
         sums = {name: checksums(parts) for name, parts in patch.parts.items()}
         if self.command_line:
             sums[COMMAND_LINE] = self.command_line

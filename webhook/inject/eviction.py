@@ -11,7 +11,7 @@ from typing import Any
 
 from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.keys import EVICTABLE_VOLUMES
-from webhook.common.objects.raw import annotations_of, mapping, sequence, string
+from webhook.common.objects.raw import annotations_of, mapping, objects, sequence, string
 from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.annotations.spec import SupervisorSpec
 from webhook.inject.pod_data import Declaration, PodData
@@ -23,9 +23,10 @@ _DO_NOT_DISRUPT = "karpenter.sh/do-not-disrupt"
 
 
 def desired_annotations(
-    annotations: Mapping[str, Any], spec: SupervisorSpec, storage: Storage, collector: ProblemCollector
+    pod: Mapping[str, Any], spec: SupervisorSpec, storage: Storage, collector: ProblemCollector
 ) -> dict[str, str]:
-    """Return the annotation that lists the injected scratch volumes, unless the pod has its own."""
+    """Return the annotation that lists the injected scratch volumes, unless the pod's author has written it."""
+    annotations = annotations_of(pod)
     names = [name for name, volume in storage.volumes.items() if "emptyDir" in volume]
     if not names or _EVICTABLE_POD in annotations:
         return {}
@@ -33,9 +34,24 @@ def desired_annotations(
     names = [name for name in names if name != data_volume]
     if EVICTABLE_VOLUMES not in annotations:
         return {EVICTABLE_VOLUMES: ",".join(names)} if names else {}
-    if not set(names).issubset(str(annotations[EVICTABLE_VOLUMES]).split(",")):
+    listed = str(annotations[EVICTABLE_VOLUMES]).split(",")
+    missing = [name for name in names if name not in listed]
+    if missing and _is_listed_by_webhook(pod):
+        return {EVICTABLE_VOLUMES: ",".join(filter(None, listed + missing))}
+    if missing:
         collector.advise(PodWarning.EVICTION_BLOCKED)
     return {}
+
+
+def _is_listed_by_webhook(pod: Mapping[str, Any]) -> bool:
+    """Return whether no client has written the annotation.
+
+    The API server records a request's fields before it calls any webhook, and never adds theirs (kubernetes/apiserver,
+    pkg/endpoints/handlers/create.go).
+    """
+    managers = objects(mapping(pod, "metadata"), "managedFields")
+    written = [mapping(mapping(mapping(entry, "fieldsV1"), "f:metadata"), "f:annotations") for entry in managers]
+    return any(written) and not any(f"f:{EVICTABLE_VOLUMES}" in keys for keys in written)
 
 
 def with_later_changes(
@@ -63,7 +79,9 @@ def is_exposed_to_karpenter(pod: Mapping[str, Any], record: InjectionRecord, dat
         v["name"] for v in sequence(mapping(pod, "spec"), "volumes") if "emptyDir" in v and v["name"] in injected
     }
     is_ours = EVICTABLE_VOLUMES in record.members("annotations") or EVICTABLE_VOLUMES not in annotations
-    return is_ours and not scratch <= set(string(annotations, EVICTABLE_VOLUMES).split(","))
+    return (is_ours or _is_listed_by_webhook(pod)) and not scratch <= set(
+        string(annotations, EVICTABLE_VOLUMES).split(",")
+    )
 
 
 def _data_volume(spec: SupervisorSpec, storage: Storage) -> str | None:
