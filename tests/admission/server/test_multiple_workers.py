@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import mmap
 import os
+import re
 import signal
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -59,3 +61,17 @@ def test_workers_do_not_mix_up_the_reviews_that_they_receive(tmp_path: Path) -> 
         wait_for("two workers", lambda: server.workers()[1:])
         list(clients.map(client, range(12)))
         assert server.errors("bad_request") == 0
+
+
+@needs_proc
+def test_memory_and_cpu_time_are_those_of_all_workers(tmp_path: Path) -> None:
+    def usage(name: str) -> float:
+        return float(re.findall(rf"^process_{name} (.+)", server.get("/metrics")[1], re.MULTILINE)[0])
+
+    def resident_bytes() -> int:
+        return sum(int(Path(f"/proc/{pid}/statm").read_text().split()[1]) for pid in server.workers()) * mmap.PAGESIZE
+
+    with WebhookServer(tmp_path, "--workers=3") as server:
+        wait_for("three workers", lambda: server.workers()[2:])
+        wait_for("their memory", lambda: usage("resident_memory_bytes") == pytest.approx(resident_bytes(), rel=0.1))
+        assert usage("cpu_seconds_total") > 0

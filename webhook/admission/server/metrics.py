@@ -162,6 +162,7 @@ class ServeMetrics:
         """Publish this worker's share of each sum, for scrapes that another worker serves. Call this once a second."""
         for gauge, read_value in self._per_worker_gauges.items():
             gauge.set(read_value())
+        self.exposition.refresh()
 
     def watch_namespaces(self, namespaces: NamespaceCache) -> None:
         """Set the functions that provide the values of gauges about namespaces."""

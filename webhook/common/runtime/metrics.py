@@ -26,7 +26,7 @@ from prometheus_client.registry import Collector
 
 from webhook import __version__
 from webhook.common.runtime.build import commit
-from webhook.common.runtime.shared_metrics import SharedMetricStorage
+from webhook.common.runtime.shared_metrics import SharedMetricStorage, SharedUsage
 
 PREFIX = "habitat_webhook_"
 
@@ -96,7 +96,8 @@ class MetricsRegistry:
             "events_dropped",
             "Events that were not written, because there were too many or the API server refused them.",
         )
-        if workers == 1:
+        self._usage = None if workers == 1 else SharedUsage(self.storage, self.registry)
+        if self._usage is None:
             ProcessCollector(registry=self.registry)
         PlatformCollector(registry=self.registry)
 
@@ -123,6 +124,11 @@ class MetricsRegistry:
         self.declared |= {metric.name: metric for metric in metrics}
         self.registry.register(collector := ComputedMetrics(metrics))
         return collector
+
+    def refresh(self) -> None:
+        """Publish the memory and the CPU time of this worker, if there are several."""
+        if self._usage:
+            self._usage.refresh()
 
     def text(self) -> bytes:
         """Return the metrics in Prometheus' text format."""

@@ -9,11 +9,13 @@ from __future__ import annotations
 import contextlib
 import itertools
 import threading
+import time
 from collections.abc import Iterator
-from mmap import mmap
+from mmap import PAGESIZE, mmap
+from pathlib import Path
 from typing import Any
 
-from prometheus_client import values
+from prometheus_client import CollectorRegistry, Counter, Gauge, values
 
 _MAX_VALUES = 1024
 """The number of columns. `serve` uses about 130."""
@@ -42,6 +44,24 @@ class SharedMetricStorage:
             yield
         finally:
             values.ValueClass = original
+
+
+class SharedUsage:
+    """The memory and the CPU time of all workers, under the names that the metrics of a single process have."""
+
+    def __init__(self, storage: SharedMetricStorage, registry: CollectorRegistry) -> None:
+        with storage.sharing():
+            self._cpu = Counter("process_cpu_seconds", "CPU time of all workers in seconds.", registry=registry)
+            self._memory = Gauge("process_resident_memory_bytes", "Resident memory of all workers.", registry=registry)
+        self._counted_seconds = 0.0
+
+    def refresh(self) -> None:
+        """Publish the share of this process. Call this only in workers, whose CPU time starts at 0."""
+        seconds = time.process_time()
+        self._cpu.inc(max(0.0, seconds - self._counted_seconds))
+        self._counted_seconds = seconds
+        with contextlib.suppress(FileNotFoundError):  # Only Linux has it.
+            self._memory.set(int(Path("/proc/self/statm").read_bytes().split()[1]) * PAGESIZE)
 
 
 class SharedValue:
