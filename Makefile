@@ -30,7 +30,7 @@ SHELLCHECK_HOOK = $(BIN)/shellcheck --shell=busybox --external-sources --source-
 .SUFFIXES:
 MAKEFLAGS += --no-print-directory --no-builtin-rules
 SHELL := /bin/sh
-.PHONY: help venv run cluster test test-cluster test-testbed test-faults test-mutations test-go test-node test-dockerfile test-services test-all lint lint-types lint-style bench soak bench-rings bench-heal bench-images controlplane image image-check docs docs-check site screenshot install-yaml compatibility record-release clean lock fmt
+.PHONY: help venv run cluster test test-cluster test-testbed test-faults test-mutations test-go test-node test-dockerfile test-services test-alerts test-all lint lint-types lint-style bench soak bench-rings bench-heal bench-images controlplane image image-check docs docs-check site screenshot install-yaml compatibility record-release clean lock fmt
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(firstword $(MAKEFILE_LIST))
@@ -98,6 +98,9 @@ test-dockerfile: venv ## build the Dockerfile with buildah on a base from deboot
 test-services: venv ## real services under a real Supervisor on three workers (SUPERVISOR=FOLDER; SERVICES=--help)
 	@$(BIN)/python -m testbed.services --supervisor '$(SUPERVISOR)' \
 	  $(if $(filter command line,$(origin KUBECONFIG)),--kubeconfig '$(KUBECONFIG)') $(SERVICES)
+
+test-alerts: ## incidents through a real Prometheus and Alertmanager (40 minutes; SUPERVISOR=FOLDER)
+	@$(MAKE) -s test-services SERVICES='alerts $(SERVICES)'
 
 bench: venv ## measure beside reference servers in one run; prints one table with ratios
 	@$(BIN)/python -m bench $(BENCH)

@@ -12,7 +12,8 @@ global:
 image:
   # Name of the image, including the registry.
   repository: habitat-webhook
-  # Tag of the image. Defaults to the chart's appVersion.
+  # Tag of the image, also with a digest, as in 1.2.3@sha256:0123…. Defaults to the tag in `repository`, and then to the
+  # chart's appVersion.
   tag: ""
   # Digest of the image, such as sha256:0123…. Overrides the tag.
   digest: ""
@@ -291,14 +292,14 @@ listenAddress: 0.0.0.0
 # Lowest level that is logged.
 logLevel: info
 
-# User and group of the pods. Use null on OpenShift, which assigns them. See docs/governed-clusters.md.
+# User and group of the pods. Use "" on OpenShift, which assigns them. See docs/governed-clusters.md.
 runAsUser: 65532
 
 # Priority class of the pods, which should start before the pods that they inject. For a system-… class, the chart also
 # creates the ResourceQuota that some clusters require. The image builder never gets such a class.
 priorityClassName: system-cluster-critical
 
-# Additional labels of every object of the chart. Labels of habitat.sh and of Pod Security are not allowed. For the objects
+# Additional labels of every object of the chart. An object's own value for a label wins. Labels of habitat.sh and of Pod Security are not allowed. For the objects
 # that the controller creates, set controller.objectLabels.
 commonLabels: {}
 

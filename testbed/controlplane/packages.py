@@ -42,6 +42,8 @@ PER_RELEASE = ("kubernetes-server", "kubernetes-client", "kubernetes-node")
 """The packages that are locked once for each of RELEASES."""
 RELEASES = ("1.30", "1.34")
 """The oldest Kubernetes release that the product supports, and the newest that conda-forge has."""
+OLDER_HELM = "kubernetes-helm-3."
+"""The start of the file of a second Helm, with which some tests of the chart run, too."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,6 +100,7 @@ def install_programs(programs: Mapping[str, Package], *, stream: TextIO | None =
 def main() -> None:
     specs = [f"{name} {release}.*" for release in RELEASES for name in PER_RELEASE]
     specs += [name for name in PROGRAMS if name not in PER_RELEASE]
+    specs.append("kubernetes-helm 3.*")
     environment = os.environ | {"PYTHONPATH": str(install_tool("py-rattler"))}
     command = [sys.executable, "-P", CONDA, "lock", "linux-64", *specs]
     lines = subprocess.run(command, env=environment, check=True, stdout=subprocess.PIPE, text=True).stdout

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from testbed.controlplane.build import CONTROL_PLANE, build_programs, kubernetes_source
 from testbed.controlplane.cache import ProgramError
-from testbed.controlplane.packages import PER_RELEASE, install_programs, locked_packages
+from testbed.controlplane.packages import OLDER_HELM, PER_RELEASE, install_programs, locked_packages
 from testbed.controlplane.packages import PROGRAMS as PACKAGED
 
 if TYPE_CHECKING:
@@ -50,6 +50,12 @@ def ensure_program(name: str, *, stream: TextIO | None = None) -> Path:
     return _ensure([name], stream)[name]
 
 
+def ensure_older_helm() -> Path | None:
+    """Return the path of Helm 3, or None on a machine without prebuilt programs. Raises ProgramError."""
+    package = next((package for package in locked_packages() if OLDER_HELM in package.file), None)
+    return install_programs({"helm": package})["helm"] if package else None
+
+
 def ensure_node_binaries(*, stream: TextIO | None = None) -> dict[str, Path]:
     """Return the paths of kubelet, kube-proxy, and CoreDNS, which is only available prebuilt. Raises ProgramError."""
     names = (*PACKAGED["kubernetes-node"], *PACKAGED["coredns"])
@@ -82,6 +88,7 @@ def _ensure(names: Sequence[str], stream: TextIO | None) -> dict[str, Path]:
         program: package
         for package in locked_packages()
         if package.name not in PER_RELEASE or package.version == kubernetes
+        if OLDER_HELM not in package.file
         for program in PACKAGED[package.name]
         if program in names
     }

@@ -6,7 +6,7 @@ webhook/diagnosis/explain/shipped.json    the webhook configurations of install.
 webhook/common/manifests/installation.yaml  install.yaml with placeholders, for `habitat-webhook install`
 
 `make install-yaml` writes all of them. Before that, it writes the version into all files that name it, and
-deploy/chart/added-values.yaml.
+deploy/chart/unset-values.yaml.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from typing import Any
 
 from testbed.controlplane.programs import ensure_program
 from testbed.installation.manifests import DEPLOY, INSTALL, RENDERS, Document, install, parse, patch_text, rendered
-from tools.chart import added_values
+from tools.chart import unset_values
 from tools.release.version import sync_version
 from webhook.common.manifests import installation
 from webhook.common.runtime.settings import ENVIRONMENT_PREFIX, flag
@@ -50,13 +50,15 @@ class HelmError(RuntimeError):
     """Helm failed; the message is its output."""
 
 
-def run_helm(*arguments: str, kubeconfig: Path | None = None) -> subprocess.CompletedProcess[str]:
+def run_helm(
+    *arguments: str, kubeconfig: Path | None = None, program: Path | None = None
+) -> subprocess.CompletedProcess[str]:
     """Run helm without the user's configuration, plugins, variables and clusters."""
     with tempfile.TemporaryDirectory(prefix="habitat-helm-") as home:
         environment = {name: value for name, value in os.environ.items() if not name.startswith(("HELM_", "KUBE"))}
         environment |= {f"HELM_{kind}_HOME": f"{home}/{kind.lower()}" for kind in ("CACHE", "CONFIG", "DATA")}
         environment["KUBECONFIG"] = str(kubeconfig or "/dev/null")
-        command = [str(ensure_program("helm")), *arguments]
+        command = [str(program or ensure_program("helm")), *arguments]
         return subprocess.run(command, check=False, capture_output=True, text=True, env=environment)
 
 
@@ -172,7 +174,7 @@ def documents(name: str) -> list[Document]:
 
 if __name__ == "__main__":
     sync_version()
-    added_values.FILE.write_text(added_values.text())
+    unset_values.FILE.write_text(unset_values.text())
     try:
         for name in RENDERED:
             Render(name).write()

@@ -23,7 +23,7 @@ from testbed.controlplane.programs import ensure_program
 from testbed.image.product import cached_image
 from testbed.installation.chart import HelmError
 from testbed.node.machine import NodeError
-from testbed.releases import with_release_names
+from testbed.releases import LAST_RELEASE, with_release_names
 from testbed.servers.builder import fake_builder
 from testbed.services import (
     age,
@@ -69,6 +69,7 @@ from testbed.services import (
     volume,
     web,
 )
+from testbed.services.alerts import delivery
 from testbed.services.connection import connected, require_tools
 from testbed.services.hazards import evictions, followers, hangs, restart_script, starvation
 from testbed.services.installation import limits, permissions, readme, repairs
@@ -114,6 +115,7 @@ MODULES += (readme, limits, permissions, repairs)
 MODULES += (data_procedures, key_procedures)
 MODULES += (drains, parallel_drains, failures)
 MODULES += (followers, starvation, hangs, evictions, restart_script)
+MODULES += (delivery,)
 SCENARIOS = [scenario for module in MODULES for scenario in module.SCENARIOS]
 ERRORS = (
     NodeError,
@@ -210,6 +212,7 @@ def _installed_product(
     upgrades += [bind_restarts.BEFORE_SAVED_STATE for s in scenarios if "binds/upgrade" in s.operations]
     upgrades += ["0.6.0" for s in scenarios if s.name.startswith("hardened/upgrade")]
     upgrades += ["0.5.0" for s in scenarios if s.name == "installation/move"]
+    upgrades += [LAST_RELEASE for s in scenarios if s.name == delivery.NAME]
     for commit in upgrades:
         cached_image(tree_of(commit))
     if upgrades or not arguments.reuse:
@@ -276,7 +279,7 @@ def _options(arguments: argparse.Namespace) -> Options:
 def _needs_workers(operation: str) -> bool:
     areas = ("data/", "availability/", "supervisor/", "gateway/cost", "stop/node/", "own-builder/", "rollout/webhook")
     areas += ("rejected/", "apiserver-down/", "hardened/", "neighbors/", "installation/", "maintenance/")
-    areas += ("hazards/",)
+    areas += ("hazards/", delivery.NAME)
     return operation.startswith(areas) or operation.endswith((*upgrade.NODE_OPERATIONS, "node-dies", "binds/restart"))
 
 

@@ -122,11 +122,5 @@ def test_helm_upgrade_with_reuse_values_renders_what_a_new_installation_does(
     assert parse(upgraded) == parse(template(f"--values={old_values}", f"--set={change}", namespace=namespace))
 
 
-@pytest.mark.usefixtures("programs")
-def test_missing_switch_restores_no_older_value_that_was_removed() -> None:
-    assert "--adopt-keys=default" in template("--set=admission.rolloutGuard=null")
-    assert "--adopt-keys=default" not in template("--set=admission.rolloutGuard=null,rings.adoptKeys=null")
-
-
 def test_every_release_has_a_record() -> None:
     assert set(COMMITS) <= set(RECORDED), "run make record-release RELEASE=NAME"

@@ -14,7 +14,7 @@ from testbed.installation import chart
 from testbed.installation.chart import CHART, CONTROLLER, RENDERED, SERVE, HelmError, Render, container, pods, template
 from testbed.installation.manifests import RENDERS, Document, install, named, parse, rendered
 from testbed.processes.command_line import run
-from tools.chart import added_values
+from tools.chart import unset_values
 from webhook.admission.server.settings import ServeSettings
 from webhook.cli.commands.controller import controller
 from webhook.cli.commands.image_builder import image_builder
@@ -59,8 +59,8 @@ def test_template_of_the_install_command_matches_the_chart() -> None:
     assert TEMPLATE.read_text() == chart.installation_template(), f"{TEMPLATE.name} is stale: run make install-yaml"
 
 
-def test_added_values_match_the_chart() -> None:
-    assert added_values.FILE.read_text() == added_values.text(), "added-values.yaml is stale: run make install-yaml"
+def test_unset_values_match_the_chart() -> None:
+    assert unset_values.FILE.read_text() == unset_values.text(), "unset-values.yaml is stale: run make install-yaml"
 
 
 def test_no_render_is_stale() -> None:

@@ -117,12 +117,37 @@ def test_role_takes_variables_and_annotations_that_override_common_ones(role: st
     assert container(documents, ROLES[role])["env"] == [*ours, {"name": "HTTPS_PROXY", "value": "http://proxy:3128"}]
 
 
-def test_null_is_as_good_as_empty() -> None:
-    """Helm passes it on, for example from a file with `podAnnotations:` and nothing behind it."""
-    names = ["global_imagePullSecrets", "image_pullSecrets", "commonLabels", "commonAnnotations"]
-    names += ["admission_annotations", "admission_labels"]
-    names += [f"{r}_{name}" for r in ROLES for name in ("podLabels", "podAnnotations", "deploymentAnnotations", "env")]
-    assert render_with(**dict.fromkeys(names)) == render_with()
+@pytest.mark.parametrize("own", ["own", ""])
+def test_labels_and_annotations_of_an_object_win_over_common_ones(own: str) -> None:
+    specific = ["admission_labels", "admission_annotations", "serve_podLabels", "serve_podAnnotations"]
+    specific += ["serve_serviceAccount_annotations", "serve_deploymentAnnotations"]
+    specific += [f"monitoring_{part}labels" for part in ("", "alerts_", "dashboards_")]
+    values: dict[str, Any] = {name: {"a": own} for name in specific}
+    values |= {
+        "monitoring_kind": "PodMonitor",
+        "monitoring_alerts_enabled": True,
+        "monitoring_dashboards_enabled": True,
+    }
+    alone = render_with(**values)
+    with_common = render_with(**values, commonLabels={"a": "common"}, commonAnnotations={"a": "common"})
+    assert json.dumps(with_common).count(f'"a": "{own}"') == json.dumps(alone).count(f'"a": "{own}"') == 11
+
+
+DIGEST = "sha256:" + "0" * 64
+
+
+@pytest.mark.parametrize(
+    ("image", "expected"),
+    [
+        ({"tag": f"1.2.3@{DIGEST}"}, f"habitat-webhook:1.2.3@{DIGEST}"),
+        ({"repository": "localhost:5000/hab:1.2.3"}, "localhost:5000/hab:1.2.3"),
+        ({"repository": "localhost:5000/hab:1.2.3", "tag": "2"}, "localhost:5000/hab:2"),
+        ({"repository": "localhost:5000/hab:1.2.3", "digest": DIGEST}, f"localhost:5000/hab:1.2.3@{DIGEST}"),
+        ({"repository": "localhost:5000/hab", "tag": "2"}, "localhost:5000/hab:2"),
+    ],
+)
+def test_image_can_be_written_as_tools_write_it(image: dict[str, str], expected: str) -> None:
+    assert images(render_with(image=image)) == [expected] * 2
 
 
 @pytest.mark.parametrize("role", ROLES)

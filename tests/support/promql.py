@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any
 
@@ -32,20 +33,22 @@ class Selector:
 
 def selectors(expression: str) -> list[Selector]:
     """Return the selectors in source order. Raises ValueError if the expression is invalid."""
-    collected: list[Selector] = []
-    enclosing: list[frozenset[str]] = []
+    return list(_selectors(promql_parser.parse(expression), frozenset()))
 
-    def enter(node: Any) -> None:
-        enclosing.append(_grouping(node))
-        if isinstance(node, promql_parser.VectorSelector):
-            matchers = tuple(Matcher(m.name, str(m.op).rpartition(".")[2], m.value) for m in node.matchers.matchers)
-            collected.append(Selector(node.name, matchers, frozenset().union(*enclosing)))
 
-    def leave(node: Any) -> None:
-        enclosing.pop()
-
-    promql_parser.walk(promql_parser.parse(expression), pre_visit=enter, post_visit=leave)
-    return collected
+def _selectors(node: Any, enclosing: frozenset[str]) -> Iterator[Selector]:
+    own = _grouping(node)
+    if isinstance(node, promql_parser.VectorSelector):
+        matchers = tuple(Matcher(m.name, str(m.op).rpartition(".")[2], m.value) for m in node.matchers.matchers)
+        yield Selector(node.name, matchers, enclosing)
+    elif isinstance(node, promql_parser.BinaryExpr):
+        yield from _selectors(node.lhs, enclosing | own)
+        # The result of these operators has only the labels of their left side.
+        yield from _selectors(node.rhs, own if str(node.op) in ("and", "unless") else enclosing | own)
+    else:
+        only_child = getattr(node, "expr", None) or getattr(node, "vector_selector", None)
+        for child in getattr(node, "args", [only_child] if only_child else []):
+            yield from _selectors(child, enclosing | own)
 
 
 def _grouping(node: Any) -> frozenset[str]:

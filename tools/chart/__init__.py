@@ -1,4 +1,4 @@
 """Generate files of the Helm chart, for `make install-yaml`.
 
-`added_values` writes the defaults that `helm upgrade --reuse-values` would otherwise lack.
+`unset_values` writes what a value is if it is null, or missing after `helm upgrade --reuse-values`.
 """

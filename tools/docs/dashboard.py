@@ -6,13 +6,32 @@
 from __future__ import annotations
 
 import json
+import re
 import sys
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any
+
+from tools.docs.metrics_page import roles
 
 DATASOURCE = {"type": "prometheus", "uid": "${datasource}"}
 COLUMNS = 24
 HEIGHT = 7
+
+_METRICS = {name: metric for metrics in roles().values() for name, metric in metrics.items()}
+_SELECTOR = re.compile(r"\b((?:habitat_webhook|apiserver|process)_\w+)(\{?)")
+_VARIABLES = [
+    {"name": "datasource", "type": "datasource", "query": "prometheus", "label": "Prometheus"},
+    {
+        "name": "cluster",
+        "type": "query",
+        "label": "Cluster",
+        "datasource": DATASOURCE,
+        "query": "label_values(habitat_webhook_build_info, cluster)",
+        "refresh": 2,
+        "sort": 1,
+    },
+]
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,18 +52,39 @@ class Panel:
     """Whether to show a row for each set of labels. Each legend is then the heading of a column, or "" to hide it."""
 
 
-def rate(metric: str, by: str) -> str:
-    return f"sum by ({by}) (rate({metric}[$__rate_interval]))"
+def total(series: str, by: str = "") -> str:
+    """Add up the pods. A pair of Prometheus servers has each series twice, so take each of them only once."""
+    once = ", ".join(["instance", *_labels_of(re.findall(r"(?:habitat|apiserver)_\w+", series)[0])])
+    return f"sum{f' by ({by}) ' if by else ''}(max by ({once}) ({series}))"
+
+
+def _labels_of(name: str) -> Iterable[str]:
+    if name.startswith("apiserver_"):
+        return "name", "operation", "rejection_code"
+    labels = _METRICS[name].labels
+    return [*labels, "exported_namespace"] if "namespace" in labels else labels
+
+
+def rate(metric: str, by: str = "") -> str:
+    return total(f"rate({metric}[$__rate_interval])", by)
+
+
+def per_hour(metric: str, by: str = "") -> str:
+    return total(f"increase({PREFIX}{metric}[1h])", by)
 
 
 def quantile(share: float, metric: str) -> str:
     return f"histogram_quantile({share}, sum by (le) (rate({metric}_bucket[$__rate_interval])))"
 
 
-def by_namespace(series: str, by: str, operator: str = "max") -> str:
+def of_our_pods(series: str) -> str:
+    return f"max by (instance) ({series} and on (instance) {PREFIX}build_info)"
+
+
+def by_namespace(series: str, by: str) -> str:
     """Aggregate by the namespace of the pods, which is exported_namespace unless the scrape honors labels."""
     restored = f'label_replace({series}, "namespace", "$1", "exported_namespace", "(.+)")'
-    return f"{operator} by ({', '.join(filter(None, ('namespace', by)))}) ({restored})"
+    return f"max by ({', '.join(filter(None, ('namespace', by)))}) ({restored})"
 
 
 PREFIX = "habitat_webhook_"
@@ -90,7 +130,7 @@ ROWS: dict[str, tuple[Panel, ...]] = {
             "Cached namespaces, and webhook pods that have not read all of them yet.",
             {
                 "known": f"max({PREFIX}namespaces)",
-                "pods still reading": f"count({PREFIX}namespaces_synced == 0) or vector(0)",
+                "pods still reading": total(PREFIX + "namespaces_synced == bool 0"),
             },
         ),
         Panel(
@@ -102,7 +142,7 @@ ROWS: dict[str, tuple[Panel, ...]] = {
         Panel(
             "Namespace reads per hour",
             "Namespaces that were not cached yet, by result. A few a day are normal.",
-            {"{{result}}": f"sum by (result) (increase({PREFIX}namespace_reads_total[1h]))"},
+            {"{{result}}": per_hour("namespace_reads_total", "result")},
         ),
         Panel(
             "Annotated pods that were not injected",
@@ -114,7 +154,7 @@ ROWS: dict[str, tuple[Panel, ...]] = {
         Panel(
             "Load",
             "Open connections, and requests in progress.",
-            {"connections": f"sum({PREFIX}connections)", "requests": f"sum({PREFIX}in_flight_requests)"},
+            {"connections": total(PREFIX + "connections"), "requests": total(PREFIX + "in_flight_requests")},
         ),
         Panel(
             "Rollout reviews per second",
@@ -126,7 +166,7 @@ ROWS: dict[str, tuple[Panel, ...]] = {
         Panel(
             "Invalid policy",
             "Webhook pods that refused the policy file and use the last good one.",
-            {"": f"sum({PREFIX}policy_last_error)"},
+            {"": total(PREFIX + "policy_last_error")},
             is_stat=True,
             red_from=1,
         ),
@@ -143,7 +183,7 @@ ROWS: dict[str, tuple[Panel, ...]] = {
         Panel(
             "Policy loads per hour",
             "Of all webhook pods, by result.",
-            {"{{result}}": f"sum by (result) (increase({PREFIX}policy_loads_total[1h]))"},
+            {"{{result}}": per_hour("policy_loads_total", "result")},
         ),
     ),
     "Certificates": (
@@ -180,19 +220,19 @@ ROWS: dict[str, tuple[Panel, ...]] = {
             "Certificate operations per hour",
             "Operations on the CA, the certificate and caBundles.",
             {
-                "{{step}}": f"sum by (step) (increase({PREFIX}certificate_steps_total[1h]))",
-                "caBundle repaired: {{result}}": f"sum by (result) (increase({PREFIX}ca_bundle_repairs_total[1h]))",
-                "failed": f"sum(increase({PREFIX}certificate_failures_total[1h]))",
+                "{{step}}": per_hour("certificate_steps_total", "step"),
+                "caBundle repaired: {{result}}": per_hour("ca_bundle_repairs_total", "result"),
+                "failed": per_hour("certificate_failures_total"),
             },
         ),
         Panel(
             "Certificate loads per hour",
             "Of all webhook pods. `refused` should stay 0.",
-            {"{{result}}": f"sum by (result) (increase({PREFIX}certificate_loads_total[1h]))"},
+            {"{{result}}": per_hour("certificate_loads_total", "result")},
         ),
     ),
     "Rings": (
-        Panel("Active controllers", "Always 1.", {"": f"sum({PREFIX}leader)"}, is_stat=True, red_from=2),
+        Panel("Active controllers", "Always 1.", {"": total(PREFIX + "leader")}, is_stat=True, red_from=2),
         Panel(
             "Pods without peers",
             "Should be 0, except briefly.",
@@ -264,7 +304,7 @@ ROWS: dict[str, tuple[Panel, ...]] = {
             {
                 "requests: {{result}}": rate(PREFIX + "gossip_questions_total", "result"),
                 "messages: {{kind}}": rate(PREFIX + "gossip_messages_total", "kind"),
-                "splits": f"sum(rate({PREFIX}ring_splits_total[$__rate_interval]))",
+                "splits": rate(PREFIX + "ring_splits_total"),
             },
         ),
         Panel(
@@ -291,7 +331,7 @@ ROWS: dict[str, tuple[Panel, ...]] = {
             "Queued rings, failures per second, and seconds since the last update from the API server.",
             {
                 "waiting": f"max({PREFIX}queue_depth)",
-                "failures": f"sum(rate({PREFIX}reconcile_failures_total[$__rate_interval]))",
+                "failures": rate(PREFIX + "reconcile_failures_total"),
                 "seconds without update": f"max({PREFIX}informer_silence_seconds)",
             },
         ),
@@ -314,7 +354,9 @@ ROWS: dict[str, tuple[Panel, ...]] = {
             "By group and reason.",
             {
                 "{{namespace}} {{ring}} {{group}}: {{reason}}": by_namespace(
-                    f"increase({PREFIX}group_leader_changes_total[1h]) > 0", "ring, group, reason", "sum"
+                    per_hour("group_leader_changes_total", "namespace, exported_namespace, ring, group, reason")
+                    + " > 0",
+                    "ring, group, reason",
                 )
             },
         ),
@@ -347,8 +389,8 @@ ROWS: dict[str, tuple[Panel, ...]] = {
         ),
         Panel(
             "Groups and workloads without series",
-            "Empty unless the limit on the number of series is reached.",
-            {"{{namespace}}": by_namespace(PREFIX + "omitted_groups_and_workloads", "")},
+            "0 unless the limit on the number of series is reached.",
+            {"{{namespace}}": by_namespace(PREFIX + "omitted_groups_and_workloads", "") + " or on () vector(0)"},
         ),
     ),
     "Builder channels": (
@@ -362,7 +404,7 @@ ROWS: dict[str, tuple[Panel, ...]] = {
             "Per second. Writes by result.",
             {
                 "{{result}}": rate(PREFIX + "workload_writes_total", "result"),
-                "requests": f"sum(rate({PREFIX}builder_requests_total[$__rate_interval]))",
+                "requests": rate(PREFIX + "builder_requests_total"),
             },
         ),
         Panel(
@@ -370,28 +412,28 @@ ROWS: dict[str, tuple[Panel, ...]] = {
             "Images requested in the last hour, by result, and images waiting to be built. "
             "Empty unless the chart has images.build.",
             {
-                "{{result}}": f"sum by (result) (increase({PREFIX}images_total[1h]))",
+                "{{result}}": per_hour("images_total", "result"),
                 "waiting": f"max({PREFIX}images_waiting)",
             },
         ),
     ),
     "Processes": (
-        Panel("Versions", "Pods by version.", {"{{version}}": f"count by (version) ({PREFIX}build_info)"}),
+        Panel("Versions", "Pods by version.", {"{{version}}": total(PREFIX + "build_info", "version")}),
         Panel(
             "Memory",
             "Resident memory by pod.",
-            {"{{instance}}": f"process_resident_memory_bytes * on (instance) group_left() {PREFIX}build_info"},
+            {"{{instance}}": of_our_pods("process_resident_memory_bytes")},
             unit="bytes",
         ),
         Panel(
             "CPU",
             "CPU cores by pod.",
-            {"{{instance}}": f"rate(process_cpu_seconds_total[5m]) * on (instance) group_left() {PREFIX}build_info"},
+            {"{{instance}}": of_our_pods("rate(process_cpu_seconds_total[5m])")},
         ),
         Panel(
             "Dropped Events per hour",
             "Occurrences that kubectl describe does not show.",
-            {"": f"sum(increase({PREFIX}events_dropped_total[1h]))"},
+            {"": per_hour("events_dropped_total")},
         ),
     ),
 }
@@ -418,11 +460,19 @@ def dashboard() -> dict[str, Any]:
         "editable": True,
         "time": {"from": "now-6h", "to": "now"},
         "refresh": "1m",
-        "templating": {
-            "list": [{"name": "datasource", "type": "datasource", "query": "prometheus", "label": "Prometheus"}]
-        },
+        "templating": {"list": _VARIABLES},
         "panels": panels,
     }
+
+
+def queries() -> Iterator[str]:
+    """Yield the expression of each query, with Grafana's variables."""
+    return (target["expr"] for panel in dashboard()["panels"] for target in panel.get("targets", ()))
+
+
+def _in_cluster(query: str) -> str:
+    """Add the chosen cluster to each selector. Where series have no such label, the variable is empty, and matches."""
+    return _SELECTOR.sub(lambda match: f'{match[1]}{{cluster="$cluster"{", " if match[2] else "}"}', query)
 
 
 def _lines(content: tuple[Panel, ...]) -> list[tuple[Panel, ...]]:
@@ -438,7 +488,7 @@ def _panel(panel: Panel, x: int, y: int, width: int) -> dict[str, Any]:
     if panel.red_from is not None:
         steps.append({"color": "red", "value": panel.red_from})
     targets = [
-        {"refId": chr(ord("A") + index), "expr": query, "legendFormat": legend, "datasource": DATASOURCE}
+        {"refId": chr(ord("A") + index), "expr": _in_cluster(query), "legendFormat": legend, "datasource": DATASOURCE}
         for index, (legend, query) in enumerate(panel.queries.items())
     ]
     defaults = {"unit": panel.unit, "min": 0, "thresholds": {"mode": "absolute", "steps": steps}}

@@ -42,7 +42,7 @@ reports only `group_not_serving`.
 - **Labels.** Each `group_` metric has the labels `namespace`, `ring` and `group`, such as `shop`, `default` and
   `redis.default`. A group in a shared ring has its series in each namespace where it has pods.
 - **Namespace.** The chart's monitors set `honorLabels`. Without it, Prometheus renames `namespace` to
-  `exported_namespace`. The alerts and the dashboard work either way.
+  `exported_namespace`. The monitors also copy it there. The alerts and the dashboard work either way.
 - **Limit.** There are at most {group_metrics.MAX_SERIES:,} series: {group_metrics.SERIES_PER_GROUP} for each of \
 {group_metrics.MAX_GROUPS:,} groups, one for each of {group_metrics.MAX_WORKLOADS:,} workloads,
   {group_metrics.MAX_INCIDENTS:,} outages and {group_metrics.MAX_INCIDENTS:,} losses of data, and one for
@@ -93,7 +93,11 @@ def page() -> str:
     parts.extend([GROUPS, *_table(group_metrics.METRICS, omit=("namespace", "ring", "group"))])
     parts.append("\n## All roles\n\n")
     parts.extend(_table(common.values()))
-    parts.append("\n`process_*` and `python_info` are standard metrics of Python processes.\n")
+    parts.append(
+        "\n`process_*` and `python_info` are standard metrics of Python processes. With several workers, "
+        "`serve` has only `process_cpu_seconds_total` and `process_resident_memory_bytes`, as sums of its workers. "
+        "Memory that they share counts in each.\n"
+    )
     return "".join([*parts, ENDING])
 
 

@@ -28,6 +28,11 @@ $ helm install habitat-webhook deploy/chart --namespace habitat-webhook --create
 
 Read [how to install](../../docs/install.md) first, and later [how to upgrade and
 uninstall](../../docs/upgrade-uninstall.md). Helm refuses values that are not in these tables.
+
+A value that is `null`, or whose entries are commented out, is not set. A list or a map is then empty, and `runAsUser`
+and `priorityClassName` are omitted. `admission.workloads`, `serve.events`, and `networkPolicy.enabled` are turned off.
+Any other value, and a whole group such as `serve`, has its default. Helm 4.2 ignores `null` in the values.yaml of a
+parent chart, so write `""` or `[]` there.
 """
 
 
@@ -98,6 +103,7 @@ def allowed(schema: dict[str, Any], definitions: dict[str, Any]) -> str:
         return ", ".join(f"`{word}`" if word else "empty" for word in schema["enum"])
     kinds: list[str] = schema["type"] if isinstance(schema["type"], list) else [schema["type"]]
     words = {"object": "map", "array": "list", "boolean": "`true`, `false`", "integer": "number", "null": "`null`"}
+    words |= {"string": "empty"} if schema.get("maxLength") == 0 else {}
     description = ", ".join(words.get(kind, kind) for kind in kinds)
     if "maximum" in schema:
         return f"{schema['minimum']} to {schema['maximum']}"

@@ -1,8 +1,13 @@
 # Alert rules, for `rule_files` of Prometheus. With monitoring.alerts.enabled the chart creates a PrometheusRule from them.
-# docs/runbook.md says what to do about each alert.
+# docs/monitoring.md says how to route them, and docs/runbook.md what to do about each.
 #
-# The thresholds fit every healthy installation. Certificates use a share of their lifetime, because the lifetime is a
-# setting. To change a threshold, copy this file.
+# The thresholds fit every healthy installation. To change a threshold, copy this file.
+#
+# Alerts about the installation have its namespace as a fixed label, because the API server's series and a missing series
+# cannot provide it. The chart replaces that value. If you use this file with another namespace, replace it yourself.
+#
+# Each rule judges each value of the label `cluster` by itself. A pair of Prometheus servers stores each series twice, so
+# sums first take the maximum for each `instance`.
 #
 # increase() ignores the first value of a series. So the rules for which one failure is enough count a new series in full.
 # The API server creates a series at its first failure: it is new if it has fewer samples than its target has successful
@@ -10,31 +15,40 @@
 groups:
   - name: habitat-webhook.admission
     rules:
+      # A cluster is known only by its series. So if it has none of ours, this fires only if no other cluster has any.
       - alert: HabitatWebhookAbsent
         expr: |-
-          absent(habitat_webhook_connections)
-        for: 5m
-        labels: {severity: critical}
+          (group by (cluster) (habitat_webhook_leader) unless group by (cluster) (habitat_webhook_connections))
+          or
+          (absent(habitat_webhook_connections) and absent(habitat_webhook_leader))
+        for: 2m
+        labels: {severity: critical, namespace: habitat-webhook}
         annotations:
           summary: The webhook has no running pod that Prometheus can scrape.
           description: >-
-            Prometheus has found no webhook pod for five minutes. With failurePolicy Fail, annotated pods
-            cannot be created.
+            Prometheus has found no webhook pod for two minutes. With failurePolicy Fail, annotated pods
+            cannot be created. If it finds no controller either, only this alert fires.
           runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookabsent
 
+      # The delay lets Prometheus notice that all pods have gone. That outage pages only as HabitatWebhookAbsent.
       - alert: HabitatWebhookCallsFail
         expr: |-
-          sum by (name) (
-            (
-              apiserver_admission_webhook_rejection_count{name=~".+[.]habitat[.]sh", error_type="calling_webhook_error"}
-              and
-              count_over_time(apiserver_admission_webhook_rejection_count{name=~".+[.]habitat[.]sh", error_type="calling_webhook_error"}[10m])
-                < on (job, instance) group_left () max by (job, instance) (sum_over_time(up[10m]))
+          sum by (cluster, name) (
+            max by (cluster, instance, name, operation, rejection_code) (
+              (
+                apiserver_admission_webhook_rejection_count{name=~".+[.]habitat[.]sh", error_type="calling_webhook_error"}
+                and
+                count_over_time(apiserver_admission_webhook_rejection_count{name=~".+[.]habitat[.]sh", error_type="calling_webhook_error"}[10m])
+                  < on (cluster, job, instance) group_left () min by (cluster, job, instance) (sum_over_time(up[10m]))
+              )
+              or
+              increase(apiserver_admission_webhook_rejection_count{name=~".+[.]habitat[.]sh", error_type="calling_webhook_error"}[10m])
             )
-            or
-            increase(apiserver_admission_webhook_rejection_count{name=~".+[.]habitat[.]sh", error_type="calling_webhook_error"}[10m])
           ) > 0
-        labels: {severity: critical}
+          unless on (cluster) ALERTS{alertname="HabitatWebhookAbsent"}
+          unless on (cluster) last_over_time(ALERTS{alertname="HabitatWebhookAbsent", alertstate="firing"}[12m])
+        for: 2m
+        labels: {severity: critical, namespace: habitat-webhook}
         annotations:
           summary: The API server rejects objects because the webhook does not respond.
           description: >-
@@ -45,17 +59,19 @@ groups:
       # The validating webhook always fails open, which leaves no pod without injection.
       - alert: HabitatWebhookFailsOpen
         expr: |-
-          sum by (name) (
-            (
-              apiserver_admission_webhook_fail_open_count{name=~"(.+[.])?inject[.]habitat[.]sh"}
-              and
-              count_over_time(apiserver_admission_webhook_fail_open_count{name=~"(.+[.])?inject[.]habitat[.]sh"}[10m])
-                < on (job, instance) group_left () max by (job, instance) (sum_over_time(up[10m]))
+          sum by (cluster, name) (
+            max by (cluster, instance, name) (
+              (
+                apiserver_admission_webhook_fail_open_count{name=~"(.+[.])?inject[.]habitat[.]sh"}
+                and
+                count_over_time(apiserver_admission_webhook_fail_open_count{name=~"(.+[.])?inject[.]habitat[.]sh"}[10m])
+                  < on (cluster, job, instance) group_left () min by (cluster, job, instance) (sum_over_time(up[10m]))
+              )
+              or
+              increase(apiserver_admission_webhook_fail_open_count{name=~"(.+[.])?inject[.]habitat[.]sh"}[10m])
             )
-            or
-            increase(apiserver_admission_webhook_fail_open_count{name=~"(.+[.])?inject[.]habitat[.]sh"}[10m])
           ) > 0
-        labels: {severity: warning}
+        labels: {severity: warning, namespace: habitat-webhook}
         annotations:
           summary: Pods are not injected because the webhook does not respond.
           description: >-
@@ -65,9 +81,9 @@ groups:
 
       - alert: HabitatWebhookPodsNotInjected
         expr: |-
-          max(habitat_webhook_pods_not_injected) > 0
+          max by (cluster) (habitat_webhook_pods_not_injected) > 0
         for: 15m
-        labels: {severity: warning}
+        labels: {severity: warning, namespace: habitat-webhook}
         annotations:
           summary: Annotated pods were not injected.
           description: >-
@@ -77,15 +93,17 @@ groups:
 
       - alert: HabitatWebhookInternalErrors
         expr: |-
-          sum(
-            (
-              (habitat_webhook_errors_total{kind="internal"} unless last_over_time(habitat_webhook_errors_total{kind="internal"}[1h] offset 10m))
-              and on () habitat_webhook_build_info offset 10m
+          sum by (cluster) (
+            max by (cluster, instance) (
+              (
+                (habitat_webhook_errors_total{kind="internal"} unless on (cluster, instance) last_over_time(habitat_webhook_errors_total{kind="internal"}[1h] offset 10m))
+                and on (cluster) habitat_webhook_build_info offset 10m
+              )
+              or
+              increase(habitat_webhook_errors_total{kind="internal"}[10m])
             )
-            or
-            increase(habitat_webhook_errors_total{kind="internal"}[10m])
           ) > 0
-        labels: {severity: critical}
+        labels: {severity: critical, namespace: habitat-webhook}
         annotations:
           summary: The webhook fails with internal errors.
           description: >-
@@ -95,8 +113,8 @@ groups:
 
       - alert: HabitatWebhookHandshakesFail
         expr: |-
-          sum(increase(habitat_webhook_errors_total{kind="tls"}[10m])) > 5
-        labels: {severity: warning}
+          sum by (cluster) (max by (cluster, instance) (increase(habitat_webhook_errors_total{kind="tls"}[10m]))) > 5
+        labels: {severity: warning, namespace: habitat-webhook}
         annotations:
           summary: TLS handshakes with the webhook fail.
           description: >-
@@ -106,15 +124,17 @@ groups:
 
       - alert: HabitatWebhookOverloaded
         expr: |-
-          sum(
-            (
-              (habitat_webhook_errors_total{kind="overloaded"} unless last_over_time(habitat_webhook_errors_total{kind="overloaded"}[1h] offset 10m))
-              and on () habitat_webhook_build_info offset 10m
+          sum by (cluster) (
+            max by (cluster, instance) (
+              (
+                (habitat_webhook_errors_total{kind="overloaded"} unless on (cluster, instance) last_over_time(habitat_webhook_errors_total{kind="overloaded"}[1h] offset 10m))
+                and on (cluster) habitat_webhook_build_info offset 10m
+              )
+              or
+              increase(habitat_webhook_errors_total{kind="overloaded"}[10m])
             )
-            or
-            increase(habitat_webhook_errors_total{kind="overloaded"}[10m])
           ) > 0
-        labels: {severity: warning}
+        labels: {severity: warning, namespace: habitat-webhook}
         annotations:
           summary: The webhook is overloaded.
           description: >-
@@ -124,9 +144,9 @@ groups:
 
       - alert: HabitatWebhookSlow
         expr: |-
-          histogram_quantile(0.99, sum by (le) (rate(habitat_webhook_review_duration_seconds_bucket[10m]))) > 0.1
+          histogram_quantile(0.99, sum by (cluster, le) (rate(habitat_webhook_review_duration_seconds_bucket[10m]))) > 0.1
         for: 10m
-        labels: {severity: warning}
+        labels: {severity: warning, namespace: habitat-webhook}
         annotations:
           summary: Reviews are slow.
           description: >-
@@ -136,9 +156,9 @@ groups:
 
       - alert: HabitatWebhookNamespacesOld
         expr: |-
-          max(habitat_webhook_namespaces_age_seconds) > 300
+          max by (cluster) (habitat_webhook_namespaces_age_seconds) > 300
         for: 5m
-        labels: {severity: warning}
+        labels: {severity: warning, namespace: habitat-webhook}
         annotations:
           summary: The webhook receives no updates from the API server.
           description: >-
@@ -148,9 +168,9 @@ groups:
 
       - alert: HabitatWebhookPolicyRefused
         expr: |-
-          max(habitat_webhook_policy_last_error) > 0
+          max by (cluster) (habitat_webhook_policy_last_error) > 0
         for: 5m
-        labels: {severity: warning}
+        labels: {severity: warning, namespace: habitat-webhook}
         annotations:
           summary: The cluster-wide policy is invalid.
           description: >-
@@ -159,41 +179,47 @@ groups:
           runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookpolicyrefused
   - name: habitat-webhook.certificates
     rules:
+      # A renewal is due when a third of the lifetime is left, and at the latest ten days, 864000 seconds, before its end.
+      # With cert-manager, the chart replaces that number with renewBefore.
       - alert: HabitatWebhookCertificateNotRenewed
         expr: |-
-          min(habitat_webhook_certificate_expires_in_seconds / habitat_webhook_certificate_lifetime_seconds) < 0.25
+          min by (cluster) (
+            habitat_webhook_certificate_expires_in_seconds < 0.25 * clamp_max(habitat_webhook_certificate_lifetime_seconds, 3 * 864000)
+          )
         for: 15m
-        labels: {severity: warning}
+        labels: {severity: warning, namespace: habitat-webhook}
         annotations:
           summary: The webhook's certificate was not renewed in time.
           description: >-
-            {{ $value | humanizePercentage }} of the certificate's lifetime remain. It is normally renewed
-            when a third remains.
+            The certificate expires in {{ $value | humanizeDuration }}, and its renewal is overdue.
           runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookcertificatenotrenewed
 
       - alert: HabitatWebhookCertificateExpires
         expr: |-
-          min(habitat_webhook_certificate_expires_in_seconds / habitat_webhook_certificate_lifetime_seconds) < 0.1
+          min by (cluster) (
+            habitat_webhook_certificate_expires_in_seconds < 0.1 * clamp_max(habitat_webhook_certificate_lifetime_seconds, 3 * 864000)
+          )
         for: 5m
-        labels: {severity: critical}
+        labels: {severity: critical, namespace: habitat-webhook}
         annotations:
           summary: The webhook's certificate is about to expire.
           description: >-
-            {{ $value | humanizePercentage }} of the certificate's lifetime remain. After it expires,
-            annotated pods cannot be created.
+            The certificate expires in {{ $value | humanizeDuration }}. After that, annotated pods cannot be created.
           runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookcertificateexpires
 
       - alert: HabitatWebhookCertificateRefused
         expr: |-
-          sum(
-            (
-              (habitat_webhook_certificate_loads_total{result="refused"} unless last_over_time(habitat_webhook_certificate_loads_total{result="refused"}[1h] offset 15m))
-              and on () habitat_webhook_build_info offset 15m
+          sum by (cluster) (
+            max by (cluster, instance) (
+              (
+                (habitat_webhook_certificate_loads_total{result="refused"} unless on (cluster, instance) last_over_time(habitat_webhook_certificate_loads_total{result="refused"}[1h] offset 15m))
+                and on (cluster) habitat_webhook_build_info offset 15m
+              )
+              or
+              increase(habitat_webhook_certificate_loads_total{result="refused"}[15m])
             )
-            or
-            increase(habitat_webhook_certificate_loads_total{result="refused"}[15m])
           ) > 0
-        labels: {severity: warning}
+        labels: {severity: warning, namespace: habitat-webhook}
         annotations:
           summary: The webhook refused a new certificate.
           description: >-
@@ -203,9 +229,9 @@ groups:
 
       - alert: HabitatWebhookCaNotReplaced
         expr: |-
-          max(habitat_webhook_ca_expires_in_seconds / habitat_webhook_ca_lifetime_seconds) < 0.25
+          max by (cluster) (habitat_webhook_ca_expires_in_seconds / habitat_webhook_ca_lifetime_seconds) < 0.25
         for: 15m
-        labels: {severity: warning}
+        labels: {severity: warning, namespace: habitat-webhook}
         annotations:
           summary: The CA was not replaced in time.
           description: >-
@@ -215,9 +241,9 @@ groups:
 
       - alert: HabitatWebhookCaTroubled
         expr: |-
-          max by (state) (habitat_webhook_ca_state{state=~"refused|early|expired"}) > 0
+          max by (cluster, state) (habitat_webhook_ca_state{state=~"refused|early|expired"}) > 0
         for: 5m
-        labels: {severity: critical}
+        labels: {severity: critical, namespace: habitat-webhook}
         annotations:
           summary: The CA cannot be used.
           description: >-
@@ -226,9 +252,9 @@ groups:
 
       - alert: HabitatWebhookCaBundleWrong
         expr: |-
-          max(habitat_webhook_ca_bundles_wrong) > 0
+          max by (cluster) (habitat_webhook_ca_bundles_wrong) > 0
         for: 5m
-        labels: {severity: critical}
+        labels: {severity: critical, namespace: habitat-webhook}
         annotations:
           summary: The API server has the wrong CA for the webhook.
           description: >-
@@ -238,8 +264,8 @@ groups:
 
       - alert: HabitatWebhookCaBundleFoughtOver
         expr: |-
-          sum(increase(habitat_webhook_ca_bundle_repairs_total{result="ok"}[1h])) > 10
-        labels: {severity: warning}
+          sum by (cluster) (max by (cluster, instance) (increase(habitat_webhook_ca_bundle_repairs_total{result="ok"}[1h]))) > 10
+        labels: {severity: warning, namespace: habitat-webhook}
         annotations:
           summary: Another program overwrites the caBundle.
           description: >-
@@ -248,8 +274,8 @@ groups:
 
       - alert: HabitatWebhookCertificatesStuck
         expr: |-
-          sum(increase(habitat_webhook_certificate_failures_total[15m])) > 5
-        labels: {severity: warning}
+          sum by (cluster) (max by (cluster, instance) (increase(habitat_webhook_certificate_failures_total[15m]))) > 5
+        labels: {severity: warning, namespace: habitat-webhook}
         annotations:
           summary: The controller cannot manage the certificates.
           description: >-
@@ -259,9 +285,11 @@ groups:
     rules:
       - alert: HabitatWebhookNoController
         expr: |-
-          absent(habitat_webhook_leader) or sum(habitat_webhook_leader) == 0
+          group by (cluster) (habitat_webhook_connections or habitat_webhook_leader)
+          unless
+          group by (cluster) (habitat_webhook_leader == 1)
         for: 5m
-        labels: {severity: critical}
+        labels: {severity: critical, namespace: habitat-webhook}
         annotations:
           summary: No controller is active.
           description: >-
@@ -271,9 +299,9 @@ groups:
 
       - alert: HabitatWebhookTwoControllers
         expr: |-
-          sum(habitat_webhook_leader) > 1
+          sum by (cluster) (max by (cluster, instance) (habitat_webhook_leader)) > 1
         for: 5m
-        labels: {severity: critical}
+        labels: {severity: critical, namespace: habitat-webhook}
         annotations:
           summary: More than one controller is active.
           description: >-
@@ -283,9 +311,9 @@ groups:
 
       - alert: HabitatWebhookControllerBlind
         expr: |-
-          max(habitat_webhook_informer_silence_seconds) > 300
+          max by (cluster) (habitat_webhook_informer_silence_seconds) > 300
         for: 5m
-        labels: {severity: warning}
+        labels: {severity: warning, namespace: habitat-webhook}
         annotations:
           summary: The controller receives no updates from the API server.
           description: >-
@@ -294,9 +322,10 @@ groups:
 
       - alert: HabitatWebhookPodsWithoutPeers
         expr: |-
-          max(habitat_webhook_unseeded_pods) > 0
+          max by (cluster) (habitat_webhook_unseeded_pods) > 0
+          and on (cluster) habitat_webhook_leader == 1
         for: 5m
-        labels: {severity: warning}
+        labels: {severity: warning, namespace: habitat-webhook}
         annotations:
           summary: Pods have no peers.
           description: >-
@@ -305,9 +334,9 @@ groups:
 
       - alert: HabitatWebhookRingSplit
         expr: |-
-          max(habitat_webhook_split_rings) > 0
+          max by (cluster) (habitat_webhook_split_rings) > 0
         for: 3m
-        labels: {severity: critical}
+        labels: {severity: critical, namespace: habitat-webhook}
         annotations:
           summary: A ring is split and does not heal.
           description: >-
@@ -318,9 +347,14 @@ groups:
       # A group that has its own series has its own alert, too.
       - alert: HabitatWebhookNoLeader
         expr: |-
-          max(habitat_webhook_leaderless_groups) - (count(habitat_webhook_group_leader == 0) or vector(0)) > 0
+          max by (cluster) (habitat_webhook_leaderless_groups)
+          - (
+            count by (cluster) (max by (cluster, namespace, exported_namespace, ring, group) (habitat_webhook_group_leader) == 0)
+            or
+            0 * max by (cluster) (habitat_webhook_leaderless_groups)
+          ) > 0
         for: 2m
-        labels: {severity: critical}
+        labels: {severity: critical, namespace: habitat-webhook}
         annotations:
           summary: A leader group has no leader.
           description: >-
@@ -328,11 +362,17 @@ groups:
             have no endpoint.
           runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhooknoleader
 
+      # So has a workload.
       - alert: HabitatWebhookServiceCrashLoop
         expr: |-
-          max(habitat_webhook_crash_looping_pods) > 0
+          max by (cluster) (habitat_webhook_crash_looping_pods)
+          - (
+            sum by (cluster) (max by (cluster, namespace, exported_namespace, kind, workload) (habitat_webhook_workload_crash_looping_pods))
+            or
+            0 * max by (cluster) (habitat_webhook_crash_looping_pods)
+          ) > 0
         for: 5m
-        labels: {severity: warning}
+        labels: {severity: warning, namespace: habitat-webhook}
         annotations:
           summary: A service keeps restarting.
           description: >-
@@ -340,11 +380,23 @@ groups:
             running, so Kubernetes counts no restarts.
           runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookservicecrashloop
 
+      - alert: HabitatWebhookRingOld
+        expr: |-
+          max by (cluster) (habitat_webhook_ring_former_members_max) >= 1000
+        for: 15m
+        labels: {severity: warning, namespace: habitat-webhook}
+        annotations:
+          summary: A ring has many former members.
+          description: >-
+            The Supervisors of a ring remember {{ $value | humanize }} former members. Each replaced pod adds one, and
+            several thousand multiply the CPU time and the memory of every pod in the ring.
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookringold
+
       - alert: HabitatWebhookRingsMerged
         expr: |-
-          max(habitat_webhook_merged_rings) > 0
+          max by (cluster) (habitat_webhook_merged_rings) > 0
         for: 3m
-        labels: {severity: critical}
+        labels: {severity: critical, namespace: habitat-webhook}
         annotations:
           summary: Two rings have merged.
           description: >-
@@ -354,9 +406,9 @@ groups:
 
       - alert: HabitatWebhookRingsOutOfReach
         expr: |-
-          sum(max by (reason) (habitat_webhook_silent_rings{reason=~"unreachable|slow|closed|hidden"})) > 0
+          sum by (cluster) (max by (cluster, reason) (habitat_webhook_silent_rings{reason=~"unreachable|slow|closed|hidden"})) > 0
         for: 15m
-        labels: {severity: warning}
+        labels: {severity: warning, namespace: habitat-webhook}
         annotations:
           summary: The controller cannot reach Supervisors.
           description: >-
@@ -366,9 +418,9 @@ groups:
 
       - alert: HabitatWebhookGatewayTokenRefused
         expr: |-
-          max(habitat_webhook_token_refusing_pods) > 0
+          max by (cluster) (habitat_webhook_token_refusing_pods) > 0
         for: 3m
-        labels: {severity: warning}
+        labels: {severity: warning, namespace: habitat-webhook}
         annotations:
           summary: Gateways refuse the managed token.
           description: >-
@@ -378,9 +430,9 @@ groups:
 
       - alert: HabitatWebhookRingKeyMissing
         expr: |-
-          max(habitat_webhook_ring_keys_missing) > 0
+          max by (cluster) (habitat_webhook_ring_keys_missing) > 0
         for: 5m
-        labels: {severity: critical}
+        labels: {severity: critical, namespace: habitat-webhook}
         annotations:
           summary: A ring key is missing.
           description: >-
@@ -390,9 +442,9 @@ groups:
 
       - alert: HabitatWebhookForeignService
         expr: |-
-          max(habitat_webhook_foreign_services) > 0
+          max by (cluster) (habitat_webhook_foreign_services) > 0
         for: 15m
-        labels: {severity: warning}
+        labels: {severity: warning, namespace: habitat-webhook}
         annotations:
           summary: The name of a ring's Service is taken.
           description: >-
@@ -402,8 +454,8 @@ groups:
 
       - alert: HabitatWebhookRingsStuck
         expr: |-
-          sum(increase(habitat_webhook_reconcile_failures_total[15m])) > 10
-        labels: {severity: warning}
+          sum by (cluster) (max by (cluster, instance) (increase(habitat_webhook_reconcile_failures_total[15m]))) > 10
+        labels: {severity: warning, namespace: habitat-webhook}
         annotations:
           summary: The controller cannot reconcile rings.
           description: >-
@@ -413,9 +465,9 @@ groups:
 
       - alert: HabitatWebhookPeersLate
         expr: |-
-          histogram_quantile(0.99, sum by (le) (rate(habitat_webhook_peers_written_seconds_bucket[15m]))) > 10
+          histogram_quantile(0.99, sum by (cluster, le) (rate(habitat_webhook_peers_written_seconds_bucket[15m]))) > 10
         for: 15m
-        labels: {severity: warning}
+        labels: {severity: warning, namespace: habitat-webhook}
         annotations:
           summary: New pods get their peers late.
           description: >-
@@ -425,8 +477,8 @@ groups:
 
       - alert: HabitatWebhookReleaseFailed
         expr: |-
-          max(habitat_webhook_following_workloads{state="held"}) > 0
-        labels: {severity: warning}
+          max by (cluster) (habitat_webhook_following_workloads{state="held"}) > 0
+        labels: {severity: warning, namespace: habitat-webhook}
         annotations:
           summary: The rollout of a promoted release has failed.
           description: >-
@@ -436,9 +488,9 @@ groups:
 
       - alert: HabitatWebhookBuilderSilent
         expr: |-
-          max(habitat_webhook_builder_unanswered) > 0
+          max by (cluster) (habitat_webhook_builder_unanswered) > 0
         for: 1h
-        labels: {severity: warning}
+        labels: {severity: warning, namespace: habitat-webhook}
         annotations:
           summary: Promoted releases are not rolled out, because Builder does not respond.
           description: >-
@@ -448,8 +500,8 @@ groups:
 
       - alert: HabitatWebhookEventsDropped
         expr: |-
-          sum(increase(habitat_webhook_events_dropped_total[1h])) > 100
-        labels: {severity: info}
+          sum by (cluster) (max by (cluster, instance) (increase(habitat_webhook_events_dropped_total[1h]))) > 100
+        labels: {severity: info, namespace: habitat-webhook}
         annotations:
           summary: Events were dropped.
           description: >-
@@ -457,18 +509,28 @@ groups:
             does not show them.
           runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookeventsdropped
 
-  # These alerts have the namespace of the affected pods, so Alertmanager can route them to a team. Unless a scrape honors
-  # labels, Prometheus renames that label to exported_namespace, and label_replace restores it.
-  # An outage pages once: an alert is silent while another one fires for the same group.
+  # These alerts have the namespace of the affected pods, so Alertmanager can route them to a team. A scrape may have moved
+  # it to exported_namespace. The alerts get both labels, because the operator's enforcedNamespaceLabel overwrites the first.
+  # An outage pages once: an alert is silent while another one fires for the same group. It also keeps firing
+  # unless a controller has been active for two minutes, because the series of groups end with their controller.
   - name: habitat-webhook.groups
     rules:
       - alert: HabitatWebhookGroupNoLeader
         expr: |-
-          max by (namespace, ring, group) (
-            label_replace(habitat_webhook_group_leader, "namespace", "$1", "exported_namespace", "(.+)")
+          max by (cluster, exported_namespace, namespace, ring, group) (
+            label_replace(label_replace(
+              habitat_webhook_group_leader,
+              "namespace", "$1", "exported_namespace", "(.+)"), "exported_namespace", "$1", "namespace", "(.+)"
+            )
           ) == 0
-          unless on (namespace, ring, group)
+          unless on (cluster, exported_namespace, ring, group)
           ALERTS{alertname=~"HabitatWebhookGroup(WaitsForData|NotServing)", alertstate="firing"}
+          or on (cluster, exported_namespace, ring, group)
+          (
+            max by (cluster, exported_namespace, namespace, ring, group) (ALERTS{alertname="HabitatWebhookGroupNoLeader", alertstate="firing"})
+            and on (cluster) habitat_webhook_build_info
+            unless on (cluster) (habitat_webhook_leader and min_over_time(habitat_webhook_leader[2m]) == 1 and habitat_webhook_leader offset 2m)
+          )
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -479,9 +541,18 @@ groups:
 
       - alert: HabitatWebhookGroupWaitsForData
         expr: |-
-          max by (namespace, ring, group) (
-            label_replace(habitat_webhook_group_state{state="Waiting", reason=~"NoMemberHasData|LastWriteUnknown|RestoredWithoutRecord"}, "namespace", "$1", "exported_namespace", "(.+)")
+          max by (cluster, exported_namespace, namespace, ring, group) (
+            label_replace(label_replace(
+              habitat_webhook_group_state{state="Waiting", reason=~"NoMemberHasData|LastWriteUnknown|RestoredWithoutRecord"},
+              "namespace", "$1", "exported_namespace", "(.+)"), "exported_namespace", "$1", "namespace", "(.+)"
+            )
           ) == 1
+          or on (cluster, exported_namespace, ring, group)
+          (
+            max by (cluster, exported_namespace, namespace, ring, group) (ALERTS{alertname="HabitatWebhookGroupWaitsForData", alertstate="firing"})
+            and on (cluster) habitat_webhook_build_info
+            unless on (cluster) (habitat_webhook_leader and min_over_time(habitat_webhook_leader[2m]) == 1 and habitat_webhook_leader offset 2m)
+          )
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -493,11 +564,20 @@ groups:
 
       - alert: HabitatWebhookGroupNotServing
         expr: |-
-          max by (namespace, ring, group) (
-            label_replace(habitat_webhook_group_not_serving, "namespace", "$1", "exported_namespace", "(.+)")
+          max by (cluster, exported_namespace, namespace, ring, group) (
+            label_replace(label_replace(
+              habitat_webhook_group_not_serving,
+              "namespace", "$1", "exported_namespace", "(.+)"), "exported_namespace", "$1", "namespace", "(.+)"
+            )
           ) == 1
-          unless on (namespace, ring, group)
+          unless on (cluster, exported_namespace, ring, group)
           ALERTS{alertname=~"HabitatWebhookGroup(WaitsForData|NoLeader)", alertstate="firing"}
+          or on (cluster, exported_namespace, ring, group)
+          (
+            max by (cluster, exported_namespace, namespace, ring, group) (ALERTS{alertname="HabitatWebhookGroupNotServing", alertstate="firing"})
+            and on (cluster) habitat_webhook_build_info
+            unless on (cluster) (habitat_webhook_leader and min_over_time(habitat_webhook_leader[2m]) == 1 and habitat_webhook_leader offset 2m)
+          )
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -510,8 +590,11 @@ groups:
       # The range bridges a change of the active controller, which would otherwise page again.
       - alert: HabitatWebhookGroupDataLost
         expr: |-
-          time() - max by (namespace, ring, group) (
-            label_replace(max_over_time(habitat_webhook_group_data_lost_timestamp_seconds[15m]), "namespace", "$1", "exported_namespace", "(.+)")
+          time() - max by (cluster, exported_namespace, namespace, ring, group) (
+            label_replace(label_replace(
+              max_over_time(habitat_webhook_group_data_lost_timestamp_seconds[15m]),
+              "namespace", "$1", "exported_namespace", "(.+)"), "exported_namespace", "$1", "namespace", "(.+)"
+            )
           ) < 24 * 3600
         labels: {severity: critical}
         annotations:
@@ -523,8 +606,11 @@ groups:
 
       - alert: HabitatWebhookGroupDataInAnotherGroup
         expr: |-
-          max by (namespace, ring, group) (
-            label_replace(habitat_webhook_group_state{state="Waiting", reason="DataInAnotherGroup"}, "namespace", "$1", "exported_namespace", "(.+)")
+          max by (cluster, exported_namespace, namespace, ring, group) (
+            label_replace(label_replace(
+              habitat_webhook_group_state{state="Waiting", reason="DataInAnotherGroup"},
+              "namespace", "$1", "exported_namespace", "(.+)"), "exported_namespace", "$1", "namespace", "(.+)"
+            )
           ) == 1
         for: 1m
         labels: {severity: warning}
@@ -538,12 +624,18 @@ groups:
 
       - alert: HabitatWebhookGroupOneCopyLeft
         expr: |-
-          max by (namespace, ring, group) (
-            label_replace(habitat_webhook_group_members_with_data, "namespace", "$1", "exported_namespace", "(.+)")
+          max by (cluster, exported_namespace, namespace, ring, group) (
+            label_replace(label_replace(
+              habitat_webhook_group_members_with_data,
+              "namespace", "$1", "exported_namespace", "(.+)"), "exported_namespace", "$1", "namespace", "(.+)"
+            )
           ) == 1
           and
-          max by (namespace, ring, group) (
-            label_replace(habitat_webhook_group_members, "namespace", "$1", "exported_namespace", "(.+)")
+          max by (cluster, exported_namespace, namespace, ring, group) (
+            label_replace(label_replace(
+              habitat_webhook_group_members,
+              "namespace", "$1", "exported_namespace", "(.+)"), "exported_namespace", "$1", "namespace", "(.+)"
+            )
           ) > 1
         for: 10m
         labels: {severity: warning}
@@ -556,8 +648,11 @@ groups:
 
       - alert: HabitatWebhookGroupMajorityOnOneNode
         expr: |-
-          max by (namespace, ring, group, node) (
-            label_replace(habitat_webhook_group_majority_on_one_node, "namespace", "$1", "exported_namespace", "(.+)")
+          max by (cluster, exported_namespace, namespace, ring, group, node) (
+            label_replace(label_replace(
+              habitat_webhook_group_majority_on_one_node,
+              "namespace", "$1", "exported_namespace", "(.+)"), "exported_namespace", "$1", "namespace", "(.+)"
+            )
           ) == 1
         for: 30m
         labels: {severity: warning}
@@ -570,8 +665,11 @@ groups:
 
       - alert: HabitatWebhookWorkloadCrashLoop
         expr: |-
-          max by (namespace, kind, workload) (
-            label_replace(habitat_webhook_workload_crash_looping_pods, "namespace", "$1", "exported_namespace", "(.+)")
+          max by (cluster, exported_namespace, namespace, kind, workload) (
+            label_replace(label_replace(
+              habitat_webhook_workload_crash_looping_pods,
+              "namespace", "$1", "exported_namespace", "(.+)"), "exported_namespace", "$1", "namespace", "(.+)"
+            )
           ) > 0
         for: 5m
         labels: {severity: warning}
@@ -584,8 +682,11 @@ groups:
 
       - alert: HabitatWebhookGroupsOmitted
         expr: |-
-          max by (namespace) (
-            label_replace(habitat_webhook_omitted_groups_and_workloads, "namespace", "$1", "exported_namespace", "(.+)")
+          max by (cluster, exported_namespace, namespace) (
+            label_replace(label_replace(
+              habitat_webhook_omitted_groups_and_workloads,
+              "namespace", "$1", "exported_namespace", "(.+)"), "exported_namespace", "$1", "namespace", "(.+)"
+            )
           ) > 0
         for: 15m
         labels: {severity: warning}

@@ -3,39 +3,24 @@ Most templates below take a dict with root (the top context), component (admissi
 */}}
 
 {{/*
-Add the defaults that the values of an earlier release lack. `helm upgrade --reuse-values` replaces this chart's
-values.yaml by that of the installed release (helm, pkg/action/upgrade.go, reuseValues). Values of this release are left
-alone, because there a missing value is one that the user has set to null.
+Add the values that are missing. Helm removes those that are null, and `helm upgrade --reuse-values` replaces this chart's
+values.yaml by that of the installed release (helm, pkg/action/upgrade.go, reuseValues). Each template calls this first.
 */}}
-{{- define "habitat-webhook.addNewValues" -}}
-{{- range $release := (.Files.Get "added-values.yaml" | fromYamlArray) -}}
-{{- if or (not $release.switches) (include "habitat-webhook.lacksAny" (dict "values" $.Values "paths" $release.switches)) -}}
-{{- include "habitat-webhook.addMissing" (dict "values" $.Values "defaults" $release.values) -}}
+{{- define "habitat-webhook.completeValues" -}}
+{{- range $entry := .Files.Get "unset-values.yaml" | fromYamlArray -}}
+{{- $path := first $entry | splitList "." -}}
+{{- $group := $.Values -}}
+{{- range initial $path -}}
+{{- $group = get $group . -}}
 {{- end -}}
-{{- end -}}
-{{- end }}
-{{- define "habitat-webhook.lacksAny" -}}
-{{- range $path := .paths -}}
-{{- $value := $.values -}}
-{{- range splitList "." $path -}}
-{{- $value = get ($value | default dict) . -}}
-{{- end -}}
-{{- if not (kindIs "bool" $value) }}true{{ end -}}
-{{- end -}}
-{{- end }}
-{{- define "habitat-webhook.addMissing" -}}
-{{- range $key, $default := .defaults -}}
-{{- if not (hasKey $.values $key) -}}
-{{- $_ := set $.values $key $default -}}
-{{- else if and (kindIs "map" $default) (kindIs "map" (get $.values $key)) -}}
-{{- include "habitat-webhook.addMissing" (dict "values" (get $.values $key) "defaults" $default) -}}
+{{- if kindIs "invalid" (index $group (last $path)) -}}
+{{- $_ := set $group (last $path) (last $entry) -}}
 {{- end -}}
 {{- end -}}
 {{- end }}
 
-{{/* The prefix of all object names. Templates call this first, so it also completes the values. */}}
+{{/* The prefix of all object names. */}}
 {{- define "habitat-webhook.fullname" -}}
-{{- include "habitat-webhook.addNewValues" . -}}
 {{ .Values.fullnameOverride | default "habitat-webhook" }}
 {{- end }}
 
@@ -55,17 +40,17 @@ alone, because there a missing value is one that the user has set to null.
 {{/* Labels and annotations of an object. The object can add its own. */}}
 {{- define "habitat-webhook.metadata" -}}
 labels:
-  {{- toYaml (merge (fromYaml (include "habitat-webhook.labels" .)) (.labels | default dict)) | nindent 2 }}
-{{- with merge dict (.annotations | default dict) (.root.Values.commonAnnotations | default dict) }}
+  {{- include "habitat-webhook.labels" . | nindent 2 }}
+{{- with mergeOverwrite dict .root.Values.commonAnnotations (.annotations | default dict) }}
 annotations:
   {{- toYaml . | nindent 2 }}
 {{- end }}
 {{- end }}
 
-{{/* Labels of an object. */}}
+{{/* Labels of an object. Its own win over the common ones. */}}
 {{- define "habitat-webhook.labels" -}}
 {{- $version := dict "app.kubernetes.io/version" .root.Chart.AppVersion -}}
-{{- toYaml (merge (fromYaml (include "habitat-webhook.selector" .)) $version (.root.Values.commonLabels | default dict)) -}}
+{{- toYaml (mergeOverwrite dict .root.Values.commonLabels (.labels | default dict) $version (fromYaml (include "habitat-webhook.selector" .))) -}}
 {{- end }}
 
 {{/* Labels that select the pods of a role. They must never change, because a Deployment's selector is immutable. */}}
@@ -78,8 +63,8 @@ app.kubernetes.io/component: {{ .component }}
 {{- define "habitat-webhook.podMetadata" -}}
 {{- $own := fromYaml (include "habitat-webhook.selector" .) -}}
 labels:
-  {{- toYaml (merge $own (.role.podLabels | default dict) (.root.Values.commonLabels | default dict)) | nindent 2 }}
-{{- with merge dict (.podAnnotations | default dict) (.role.podAnnotations | default dict) (.root.Values.commonAnnotations | default dict) }}
+  {{- toYaml (mergeOverwrite dict .root.Values.commonLabels (.role.podLabels | default dict) $own) | nindent 2 }}
+{{- with mergeOverwrite dict .root.Values.commonAnnotations (.role.podAnnotations | default dict) (.podAnnotations | default dict) }}
 annotations:
   {{- toYaml . | nindent 2 }}
 {{- end }}
@@ -90,29 +75,30 @@ The image. A released chart names its own in an annotation, REPOSITORY@DIGEST, a
 asks for another image. global.imageRegistry is not for repositories that the user has set with a registry.
 */}}
 {{- define "habitat-webhook.image" -}}
-{{- $image := .Values.image -}}
-{{- $repository := $image.repository -}}
+{{- $ownTag := regexFind ":[^/:]+$" .Values.image.repository -}}
+{{- $repository := trimSuffix $ownTag .Values.image.repository -}}
+{{- $tag := .Values.image.tag | default (trimPrefix ":" $ownTag) -}}
 {{- $released := index .Chart.Annotations "habitat.sh/image" | default "" -}}
 {{- $isReleased := hasPrefix (printf "%s@" $repository) $released -}}
 {{- $host := regexFind "^([^/]*[.:][^/]*|localhost)/" $repository -}}
-{{- $registry := (.Values.global).imageRegistry -}}
+{{- $registry := .Values.global.imageRegistry -}}
 {{- if and $registry (or $isReleased (not $host)) -}}
 {{- $repository = printf "%s/%s" (trimSuffix "/" $registry) (trimPrefix $host $repository) -}}
 {{- $isReleased = false -}}
 {{- end -}}
-{{- if $image.digest -}}
-{{ $repository }}@{{ $image.digest }}
-{{- else if and $isReleased (not $image.tag) -}}
+{{- if .Values.image.digest -}}
+{{ $repository }}{{ $ownTag }}@{{ .Values.image.digest }}
+{{- else if and $isReleased (not $tag) -}}
 {{ $released }}
 {{- else -}}
-{{ $repository }}:{{ $image.tag | default .Chart.AppVersion }}
+{{ $repository }}:{{ $tag | default .Chart.AppVersion }}
 {{- end }}
 {{- end }}
 
 {{/* Secrets with registry credentials, in the form of a pod spec. Values may be plain names, or have that form. */}}
 {{- define "habitat-webhook.pullSecrets" -}}
 {{- $secrets := list -}}
-{{- range concat ((.Values.global).imagePullSecrets | default list) (.Values.image.pullSecrets | default list) -}}
+{{- range concat .Values.global.imagePullSecrets .Values.image.pullSecrets -}}
 {{- $secrets = append $secrets (kindIs "map" . | ternary . (dict "name" .)) -}}
 {{- end -}}
 {{- uniq $secrets | toYaml -}}
@@ -203,7 +189,14 @@ The resources of a role. A default request is lowered to the user's limit, becau
 Templates cannot tell defaults from the user's values, so the default requests of all releases are listed here.
 */}}
 {{- define "habitat-webhook.resources" -}}
-{{- $resources := deepCopy (. | default dict) -}}
+{{- $resources := deepCopy . -}}
+{{- range $amounts := pick $resources "requests" "limits" -}}
+{{- range $name, $amount := $amounts -}}
+{{- if kindIs "invalid" $amount -}}
+{{- $_ := unset $amounts $name -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
 {{- range $name, $request := $resources.requests -}}
 {{- $limit := get ($resources.limits | default dict) $name -}}
 {{- if and $limit (has (printf "%s=%v" $name $request) (list "cpu=50m" "memory=64Mi" "memory=96Mi" "memory=128Mi")) -}}
@@ -228,7 +221,7 @@ securityContext:
   capabilities: {drop: [ALL, NET_RAW]} # Some rules require NET_RAW by name.
 resources:
   {{- include "habitat-webhook.resources" .role.resources | nindent 2 }}
-{{- with merge (dict) (.settings | default dict) (.role.env | default dict) }}
+{{- with merge (dict) (.settings | default dict) .role.env }}
 env:
   {{- range $name, $value := . }}
   - {name: {{ $name }}, value: {{ $value | quote }}}
@@ -294,7 +287,7 @@ spec:
 
 {{/* Annotations and labels of a webhook configuration. */}}
 {{- define "habitat-webhook.configurationMetadata" -}}
-{{- $annotations := merge dict (.Values.admission.annotations | default dict) (.Values.commonAnnotations | default dict) }}
+{{- $annotations := mergeOverwrite dict .Values.commonAnnotations .Values.admission.annotations }}
 annotations:
   {{- if not (hasKey $annotations "admissions.enforcer/disabled") }}
   # Keeps AKS from adding to the namespaceSelector, which Argo CD and Helm would see as a conflict.
@@ -312,8 +305,7 @@ annotations:
   cert-manager.io/inject-ca-from: {{ .Release.Namespace }}/{{ include "habitat-webhook.fullname" . }}-tls
   {{- end }}
 labels:
-  {{- $labels := fromYaml (include "habitat-webhook.labels" (dict "root" . "component" "admission")) }}
-  {{- toYaml (merge $labels (.Values.admission.labels | default dict)) | nindent 2 }}
+  {{- include "habitat-webhook.labels" (dict "root" . "component" "admission" "labels" .Values.admission.labels) | nindent 2 }}
   {{- if eq .Values.certificates.mode "managed" }}
   # The controller publishes the CA in the caBundle of all entries, and repairs it.
   habitat.sh/ca-bundle: managed
@@ -343,4 +335,13 @@ labels:
 {{- end -}}
 {{- end -}}
 {{- join "," $entries -}}
+{{- end -}}
+
+{{/* A duration of cert-manager, such as 1h30m, in seconds. */}}
+{{- define "habitat-webhook.seconds" -}}
+{{- $seconds := 0 -}}
+{{- range regexFindAll "[0-9]+[hms]" . -1 -}}
+{{- $seconds = add $seconds (mul (regexFind "[0-9]+" . | atoi) (get (dict "h" 3600 "m" 60 "s" 1) (regexFind "[hms]" .))) -}}
+{{- end -}}
+{{- $seconds -}}
 {{- end -}}

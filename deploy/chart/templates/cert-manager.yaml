@@ -1,7 +1,9 @@
+{{- include "habitat-webhook.completeValues" . }}
 {{- if eq .Values.certificates.mode "certManager" }}
 {{- $name := include "habitat-webhook.fullname" . }}
 {{- $scope := dict "root" . "component" "admission" }}
 {{- $own := not .Values.certificates.certManager.issuerRef.name }}
+{{- include "habitat-webhook.checkDurations" .Values.certificates.certManager }}
 # The certificate that `serve` mounts.
 apiVersion: cert-manager.io/v1
 kind: Certificate

@@ -1,3 +1,4 @@
+{{- include "habitat-webhook.completeValues" . }}
 {{- $name := include "habitat-webhook.fullname" . }}
 {{- $controller := dict "component" "controller" "name" (printf "%s-controller" $name) }}
 {{- $_ := set $controller "account" (include "habitat-webhook.controllerAccount" .) }}

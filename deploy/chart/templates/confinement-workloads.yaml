@@ -1,3 +1,4 @@
+{{- include "habitat-webhook.completeValues" . }}
 {{- $name := include "habitat-webhook.fullname" . }}
 {{- $scope := dict "root" . "component" "controller" }}
 {{- if or .Values.follow.enabled .Values.rings.startRollouts }}

@@ -1,3 +1,4 @@
+{{- include "habitat-webhook.completeValues" . }}
 {{- $name := include "habitat-webhook.fullname" . }}
 {{- $scope := dict "root" . "component" "controller" "role" .Values.controller "name" (printf "%s-controller" $name) }}
 {{- /* The standby has the Lease before a leader on the same dead node has had the time to step down. */}}

@@ -1,3 +1,4 @@
+{{- include "habitat-webhook.completeValues" . }}
 {{- range .Values.extraObjects }}
 ---
 {{ tpl (kindIs "string" . | ternary . (toYaml .)) $ }}

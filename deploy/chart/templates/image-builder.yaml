@@ -1,4 +1,4 @@
-{{- include "habitat-webhook.addNewValues" . }}
+{{- include "habitat-webhook.completeValues" . }}
 {{- if .Values.images.build }}
 {{- if not .Values.follow.enabled }}
   {{- fail "images.build is true, but follow.enabled is false: images are built only for workloads that follow a channel. Set follow.enabled to true, or images.build to false." }}
@@ -13,8 +13,8 @@
   {{- fail "images.build is true, but images.origins is empty: name the origins whose packages become images, such as acme." }}
 {{- end }}
 {{- $name := printf "%s-image-builder" (include "habitat-webhook.fullname" .) }}
-{{- $env := merge (dict "XDG_CACHE_HOME" "/var/cache") (.Values.images.env | default dict) }}
-{{- $resources := deepCopy (.Values.images.resources | default dict) }}
+{{- $env := merge (dict "XDG_CACHE_HOME" "/var/cache") .Values.images.env }}
+{{- $resources := deepCopy .Values.images.resources }}
 {{- if not (or (get ($resources.requests | default dict) "ephemeral-storage") (get ($resources.limits | default dict) "ephemeral-storage")) }}
   {{- $_ := set $resources "requests" (merge (dict "ephemeral-storage" .Values.images.cacheSize) ($resources.requests | default dict)) }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- include "habitat-webhook.completeValues" . }}
 {{- $name := include "habitat-webhook.fullname" . }}
 {{- $scope := dict "root" . "component" "monitoring" }}
 {{- with .Values.monitoring }}
@@ -14,7 +15,7 @@ spec:
     matchLabels:
       app.kubernetes.io/name: habitat-webhook
   podMetricsEndpoints:
-    - {port: health, path: /metrics, interval: {{ .interval }}, honorLabels: true}
+    {{- include "habitat-webhook.endpoint" . | nindent 4 }}
 {{- else if eq .kind "ServiceMonitor" }}
 # Selects the pods of both roles. The webhook's own Service has no metrics port.
 apiVersion: v1
@@ -41,7 +42,7 @@ spec:
     matchLabels:
       {{- include "habitat-webhook.selector" $scope | nindent 6 }}
   endpoints:
-    - {port: health, path: /metrics, interval: {{ .interval }}, honorLabels: true}
+    {{- include "habitat-webhook.endpoint" . | nindent 4 }}
 {{- end }}
 {{- if .alerts.enabled }}
 ---
@@ -52,7 +53,7 @@ metadata:
   namespace: {{ $.Release.Namespace }}
   {{- include "habitat-webhook.metadata" (merge (dict "labels" .alerts.labels) $scope) | nindent 2 }}
 spec:
-  {{- $.Files.Get "dashboards/alerts.yaml" | nindent 2 }}
+  {{- include "habitat-webhook.alerts" $ | nindent 2 }}
 {{- end }}
 {{- if .dashboards.enabled }}
 {{- range $path, $bytes := $.Files.Glob "dashboards/*.json" }}

@@ -1,3 +1,4 @@
+{{- include "habitat-webhook.completeValues" . }}
 {{- if .Values.namespace.create }}
 {{- $scope := dict "root" . "component" "installation" }}
 apiVersion: v1

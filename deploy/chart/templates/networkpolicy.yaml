@@ -1,3 +1,4 @@
+{{- include "habitat-webhook.completeValues" . }}
 {{- if .Values.networkPolicy.enabled }}
 {{- $name := include "habitat-webhook.fullname" . }}
 {{- $admission := dict "root" . "component" "admission" }}

@@ -1,3 +1,4 @@
+{{- include "habitat-webhook.completeValues" . }}
 {{- $name := include "habitat-webhook.fullname" . }}
 {{- include "habitat-webhook.checkPolicy" . }}
 {{- if not .Values.policy.configMap }}

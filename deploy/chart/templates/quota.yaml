@@ -1,3 +1,4 @@
+{{- include "habitat-webhook.completeValues" . }}
 {{- /* In kube-system, no quota is needed, and ours would also count the critical pods of other add-ons. */}}
 {{- if and (hasPrefix "system-" .Values.priorityClassName) (ne .Release.Namespace "kube-system") }}
 {{- $name := include "habitat-webhook.fullname" . }}

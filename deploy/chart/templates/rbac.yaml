@@ -1,9 +1,10 @@
+{{- include "habitat-webhook.completeValues" . }}
 {{- /*
 Grant the roles of the table in _permissions.tpl. Without watchNamespaces, one ClusterRole has the rules for the teams and
 for the cluster. With it, each listed namespace gets a Role.
 */}}
 {{- $roles := include "habitat-webhook.roles" . | fromYamlArray }}
-{{- $namespaces := .Values.watchNamespaces | default list }}
+{{- $namespaces := .Values.watchNamespaces }}
 {{- range $role := $roles }}
   {{- $_ := set $role "root" $ }}
   {{- $teams := include "habitat-webhook.rulesOf" (list $ .teams) }}

@@ -1,3 +1,4 @@
+{{- include "habitat-webhook.completeValues" . }}
 {{- $guard := eq (include "habitat-webhook.guardsRollouts" .) "true" }}
 {{- if or .Values.admission.workloads $guard }}
 {{- $name := include "habitat-webhook.fullname" . }}

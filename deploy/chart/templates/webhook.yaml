@@ -1,3 +1,4 @@
+{{- include "habitat-webhook.completeValues" . }}
 {{- $name := include "habitat-webhook.fullname" . }}
 {{- $sideEffects := eq (include "habitat-webhook.serveWritesEvents" .) "true" | ternary "NoneOnDryRun" "None" }}
 # Which pods the API server sends to habitat-webhook, and how.

@@ -26,4 +26,12 @@
       selector:
         matchLabels: {app.kubernetes.io/name: habitat-webhook, app.kubernetes.io/component: monitoring}
       endpoints:
-      - {port: health, path: /metrics, interval: 30s, honorLabels: true}
+      - port: health
+        path: /metrics
+        interval: 30s
+        honorLabels: true
+        metricRelabelings:
+        - action: replace
+          sourceLabels: [__name__, exported_namespace, namespace]
+          regex: habitat_webhook_(?:group_.+|workload_crash_looping_pods|omitted_groups_and_workloads);;(.+)
+          targetLabel: exported_namespace

@@ -180,4 +180,12 @@
       selector:
         matchLabels: {app.kubernetes.io/name: habitat-webhook}
       podMetricsEndpoints:
-      - {port: health, path: /metrics, interval: 15s, honorLabels: true}
+      - port: health
+        path: /metrics
+        interval: 15s
+        honorLabels: true
+        metricRelabelings:
+        - action: replace
+          sourceLabels: [__name__, exported_namespace, namespace]
+          regex: habitat_webhook_(?:group_.+|workload_crash_looping_pods|omitted_groups_and_workloads);;(.+)
+          targetLabel: exported_namespace
