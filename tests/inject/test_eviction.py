@@ -43,6 +43,13 @@ def test_list_of_the_user_stays_with_a_warning() -> None:
     assert "lacks injected emptyDirs" in injected(pod)[1].warnings[0]
 
 
+@pytest.mark.parametrize(("listed", "is_extended"), [("agent", True), ("agent,habitat-tmp", False), ("", False)])
+def test_list_of_a_webhook_is_extended_unless_it_omits_volumes_on_purpose(listed, is_extended) -> None:
+    pod = a_pod(with_redis() | {EVICTABLE_VOLUMES: listed}, securityContext=READ_ONLY)
+    pod["metadata"]["managedFields"] = [{"fieldsV1": {"f:metadata": {"f:annotations": {"f:habitat.sh/service": {}}}}}]
+    assert ("habitat-svc" not in blocking_volumes(patched(pod))) is is_extended
+
+
 def test_list_follows_the_volumes_when_the_pod_is_injected_again() -> None:
     pod = patched(a_pod())
     for security, is_listed in ((READ_ONLY, True), ({}, False)):

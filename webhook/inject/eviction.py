@@ -36,8 +36,10 @@ def desired_annotations(
         return {EVICTABLE_VOLUMES: ",".join(names)} if names else {}
     listed = str(annotations[EVICTABLE_VOLUMES]).split(",")
     missing = [name for name in names if name not in listed]
-    if missing and _is_listed_by_webhook(pod):
-        return {EVICTABLE_VOLUMES: ",".join(filter(None, listed + missing))}
+    # A policy that lists nothing, or only some of our volumes, means to keep the others.
+    is_unaware = any(listed) and storage.volumes.keys().isdisjoint(listed)
+    if missing and is_unaware and _is_listed_by_webhook(pod):
+        return {EVICTABLE_VOLUMES: ",".join(listed + missing)}
     if missing:
         collector.advise(PodWarning.EVICTION_BLOCKED)
     return {}

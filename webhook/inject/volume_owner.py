@@ -22,7 +22,7 @@ _SCRIPT = Script("launch-own-volume.sh")
 
 
 def step(pod: Mapping[str, Any], container: Mapping[str, Any], service: str, storage: Storage) -> str:
-    """Return the step of the launch script, or "". Known databases have had the marker before, and work without it."""
+    """Return the step of the launch script, or "". Known databases have the marker for other reasons."""
     if annotations_of(pod).get(RECOMMENDED) != "true" or is_known_database(service):
         return ""
     if not (identity_of(mapping(pod, "spec"), container).root and can_change_user(container)):

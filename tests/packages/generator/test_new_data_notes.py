@@ -87,11 +87,12 @@ def test_note_for_a_server_with_its_home_in_var_leads_to_a_volume_that_keeps_it(
     assert keeps_var(new("acme/ledger", "--storage=1Gi", "--keep-var", template=template))
 
 
-def test_cluster_that_may_run_does_not_get_var_for_a_printed_path(new):
+@pytest.mark.parametrize(("path", "had_mount"), [(DATA, False), ("{{pkg.svc_path}}/data", True)])
+def test_cluster_that_may_run_keeps_its_mounts_although_a_path_is_only_printed(path, had_mount, new):
     def has_mount(*flags):
-        return keeps_var(new("acme/ledger", "--clustered", *flags, template=f'\ndebug "data = {DATA}"'))
+        return keeps_var(new("acme/ledger", "--clustered", *flags, template=f'\ndebug "data = {path}"'))
 
-    assert (has_mount(), has_mount("--offline")) == (True, False)
+    assert (has_mount(), has_mount("--offline")) == (True, had_mount)
 
 
 def test_development_mode_has_the_first_note_and_none_about_loopback(new):

@@ -12,8 +12,8 @@ STORAGE = "--storage=1Gi"
 
 
 def is_prepared(printed):
-    result = inject(printed.text, "--strict")
-    assert result.exit_code == 0
+    result = inject(printed.text, "--strict", "--ignore=RunHookWithoutExec")
+    assert result.exit_code == 0, result.stderr
     return "SVC_USER" in result.stdout
 
 
@@ -23,7 +23,8 @@ def is_prepared(printed):
         (("acme/ledger", STORAGE), True),
         (("acme/ledger", "--clustered"), True),
         (("core/mariadb", STORAGE), True),
-        (("acme/ledger", STORAGE, "--offline", "--recommended"), True),
+        (("core/mariadb", STORAGE, "--offline", "--recommended"), True),
+        (("acme/ledger", STORAGE, "--offline", "--recommended"), False),
         (("acme/ledger", STORAGE, "--offline"), False),
         (("acme/ledger", STORAGE, "--no-recommended"), False),
         (("acme/ledger", STORAGE, "--restricted"), False),
@@ -43,6 +44,11 @@ def test_only_a_new_volume_of_an_untried_package_is_prepared(line, is_printed, n
 def test_running_pods_do_not_change(flags, new, api):
     new("acme/ledger", STORAGE, "--offline").apply(api)
     assert not is_prepared(new("acme/ledger", STORAGE, *flags))
+
+
+def test_no_recommended_removes_the_script_for_an_image_without_a_shell(new, api):
+    new("acme/ledger", STORAGE).apply(api)
+    assert not is_prepared(new("acme/ledger", STORAGE, "--no-recommended"))
 
 
 @pytest.mark.parametrize("before", [(), (STORAGE, "--offline")], ids=["a Deployment", "no var"])

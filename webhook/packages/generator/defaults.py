@@ -96,7 +96,9 @@ def complete(
         has_headless_service=prints_headless_service(description, flags, existing),
         keeps_var=keeps_var(description, workload, existing),
     )
-    return description, replace(workload, prepares_volume=prepares_volume(description, workload, existing))
+    is_new = existing.is_new or flags.takes_new_defaults
+    is_prepared = prepares_volume(description, workload, existing, is_new=is_new)
+    return description, replace(workload, prepares_volume=is_prepared)
 
 
 def _check_replaceable(flags: WorkloadOptions, running: StoredWorkload) -> None:

@@ -14,7 +14,7 @@ from collections.abc import Iterator
 
 from webhook.common.manifests.edit import edit_text, serialize_document
 from webhook.common.manifests.nodes import read_stream, value_of
-from webhook.common.names.keys import CONFIG_CHECKSUM, HOOKS_FOLDER, PREFIX
+from webhook.common.names.keys import CONFIG_CHECKSUM, HOOKS_FOLDER, PREFIX, RECOMMENDED
 from webhook.common.objects.owner_patches import PATCH_CONTAINERS
 from webhook.common.objects.raw import mapping
 from webhook.common.plans.members import MEMBERS_VARIABLE, SIZE_VARIABLE
@@ -115,6 +115,8 @@ def _command_fields(
     yield from (_REPLICAS, (*container, "image"), CONFIG)  # `settings` has merged the configuration.
     yield from ((*POD, "initContainers", name) for name in ("remove-lost-found", "wait-for-dns"))
     yield ("spec", "volumeClaimTemplates", "data", "spec", "resources")
+    if workload.declines_recommended and not workload.plan.presets:  # Such a plan has the marker only for its volume.
+        yield (*ANNOTATIONS, RECOMMENDED)
     if workload.setup.hooks and not workload.own_hooks_volume:
         yield from ((*POD, "volumes", "hooks"), (*container, "volumeMounts", HOOKS_FOLDER))
     if workload.cluster:

@@ -62,7 +62,7 @@ def annotation_lines(description: Description, workload: WorkloadOptions) -> Ite
     if workload.is_recommended:
         yield f'{RECOMMENDED}: "true"  # the next run of `new` keeps the settings for a new workload'
     elif workload.prepares_volume:
-        yield f'{RECOMMENDED}: "true"  # the service\'s user gets the volume while that is empty'
+        yield f'{RECOMMENDED}: "true"  # gives an empty volume to the service\'s user'
     for name, text in workload.plan_annotations.items():
         yield from entry_lines(name, text, 0)
     if port := required_port(description, workload):

@@ -29,7 +29,8 @@ def keeps_var(description: Description, workload: WorkloadOptions, existing: Exi
     is_absent = existing.is_new or existing.has_only_claims
     has_evidence = description.hooks is not None or bool(workload.plan.data_in_var)
     # A cluster may run without the mount if an earlier release has taken its package's messages for a sign of data.
-    is_default = (bool(workload.cluster) and not description.prints_data_path) or (is_absent and has_evidence)
+    may_lack_mount = description.prints_data_path and not workload.plan.data_in_var
+    is_default = (bool(workload.cluster) and not may_lack_mount) or (is_absent and has_evidence)
     return is_default and bool(_reason_to_keep(description, workload, existing))
 
 

@@ -17,18 +17,18 @@ from webhook.packages.images.habitat.description import Description
 _LINK = f"{DOCS_URL}/data-volumes.md#hooks-that-must-own-their-directories"
 
 
-def prepares_volume(description: Description, workload: WorkloadOptions, existing: Existing) -> bool:
+def prepares_volume(description: Description, workload: WorkloadOptions, existing: Existing, *, is_new: bool) -> bool:
     """Add the marker only together with a new volume or a new mount, so that it never causes a rollout."""
     running = existing.workload
     is_tried = workload.plan is not UNKNOWN_PLAN and not workload.plan.must_own_data
-    if is_tried or not workload.storage:
+    if is_tried or workload.declines_recommended or not workload.storage:
         return False
     if running.has_recommended:
         return True
-    if workload.restricted or description.user == "root" or workload.declines_recommended:
+    if workload.restricted or description.user == "root":
         return False
     if not running:
-        return workload.takes_new_defaults or existing.has_only_claims
+        return is_new or existing.has_only_claims or (workload.plan.must_own_data and workload.takes_new_defaults)
     return running.kind == "Deployment" or (workload.keeps_var and not has_var_mount(description, running))
 
 

@@ -125,7 +125,7 @@ class Description:
             any(hints),
             keeps_data,
             template_with_data_in_var=template_with_data_in_var(texts, package.name),
-            prints_data_path=not keeps_data and mentions_data_folder(source, package.name),
+            prints_data_path=not keeps_data and names_data_folder(source, package.name),
             composes_data_path=keeps_data and not names_data_folder(source, package.name),
             shutdown_timeout=shutdown_timeout(
                 plan.word("pkg_shutdown_timeout_sec") or "", has_signal=plan.has("pkg_shutdown_signal")
@@ -148,12 +148,8 @@ def starts_child(hook: str) -> bool:
 
 def uses_data_folder(text: str, service: str) -> bool:
     """Return whether a plan, a hook, or a template refers to the service's data folder in a line that has an effect."""
-    return mentions_data_folder("\n".join(_without_messages(text)), service)
-
-
-def mentions_data_folder(text: str, service: str) -> bool:
-    """Return whether a text refers to the service's data folder outside of comments."""
-    return names_data_folder(text, service) or any(map(_COMPOSED_DATA_PATH.search, _effective_lines(text)))
+    code = "\n".join(_without_messages(text))
+    return names_data_folder(code, service) or any(map(_COMPOSED_DATA_PATH.search, _effective_lines(code)))
 
 
 def names_data_folder(text: str, service: str) -> bool:

@@ -9,7 +9,6 @@ from webhook.packages.images.habitat.contents import PackageContents
 from webhook.packages.images.habitat.data_hints import follows_leader, template_with_data_in_var, template_with_peers
 from webhook.packages.images.habitat.description import (
     Description,
-    mentions_data_folder,
     names_data_folder,
     parse_config,
     referenced_settings,
@@ -58,7 +57,7 @@ def describe_package(hart: Hart, ident: Ident, limit: SizeLimit) -> Description:
         user=contents.user,
         is_service=contents.is_service,
         keeps_data=keeps_data,
-        prints_data_path=not keeps_data and mentions_data_folder(source, ident.name),
+        prints_data_path=not keeps_data and names_data_folder(source, ident.name),
         composes_data_path=keeps_data and not names_data_folder(source, ident.name),
         hooks=frozenset(name.replace("_", "-") for name in contents.files.get("hooks", ())),
         loopback_lines=tuple(_loopback_lines(contents, ports)),
