@@ -214,6 +214,16 @@ def test_one_cause_pages_once(central, check) -> None:
     check(cases_of_one_page(central=central), "1m")  # Rules see other alerts for five minutes.
 
 
+def test_failing_calls_page_if_the_pods_come_and_go_or_have_returned(check) -> None:
+    patterns = ("3 3 stale " * 40 + "3", f"3x30 stale _x{MINUTES - 49} 3")
+    check((case(causes("CallsFail") | {"connections": values}, {"CallsFail"}) for values in patterns), "1m")
+
+
+def test_certificate_of_ones_own_has_alerts_in_proportion_to_its_lifetime(check) -> None:
+    year = {"certificate_lifetime_seconds": str(365 * DAY), "certificate_expires_in_seconds": str(60 * DAY)}
+    check([case(year, {"CertificateNotRenewed"})])
+
+
 def test_installation_without_any_pod_pages_once_unless_another_cluster_has_series(check) -> None:
     gone = {name: None for name in HEALTHY if not name.startswith(("apiserver_", "up"))}
     check([case(gone | causes("CallsFail"), {"Absent"}), case(gone, set(), central=True)], "1m")
@@ -221,7 +231,7 @@ def test_installation_without_any_pod_pages_once_unless_another_cluster_has_seri
 
 def test_first_failure_counts_but_an_old_counter_does_not(check) -> None:
     def cases(series, alert):
-        late = f"_x{MINUTES - 15} "
+        late = f"_x{MINUTES - 17} "
         yield case({series: late + "4"}, {alert})
         yield case({series: "_x30 4"}, set())
         yield case({series: late + "4", "up": late + "1", "build_info": late + "1"}, set())
@@ -231,17 +241,16 @@ def test_first_failure_counts_but_an_old_counter_does_not(check) -> None:
 
 
 @pytest.mark.usefixtures("programs")
-@pytest.mark.parametrize(("days", "renew_days"), [(30, 10), (90, 10), (365, 10), (365, 120), (3, 1)])
+@pytest.mark.parametrize(("days", "renew_days"), [(30, 10), (90, 10), (365, 10), (365, 120), (3, 1), (6, None)])
 def test_certificate_raises_no_alert_before_cert_manager_is_late(days, renew_days, check, tmp_path) -> None:
-    durations = (
-        f"certificates.certManager.duration={days * 24}h,certificates.certManager.renewBefore={renew_days * 24}h"
-    )
+    renew_before = f"{renew_days * 24}h" if renew_days else "null"
+    durations = f"certificates.certManager.duration={days * 24}h,certificates.certManager.renewBefore={renew_before}"
     objects = parse(template(f"--set=monitoring.alerts.enabled=true,certificates.mode=certManager,{durations}"))
     (rendered,) = [document["spec"] for document in objects if document["kind"] == "PrometheusRule"]
     (tmp_path / "rules.yaml").write_text(yaml.safe_dump(rendered))
 
     def with_share_left(share, *firing):
-        left = str(int(share * renew_days * DAY))
+        left = str(int(share * (renew_days or days / 3) * DAY))
         return case(
             {"certificate_lifetime_seconds": str(days * DAY), "certificate_expires_in_seconds": left}, {*firing}
         )

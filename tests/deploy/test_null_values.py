@@ -69,7 +69,9 @@ def test_each_value_can_be_null_by_itself(tmp_path):
 
     with ThreadPoolExecutor(2) as pool:
         refused = {name: text for name, text in zip(VALUES, pool.map(problem, VALUES), strict=True) if text}
-    assert list(refused) == ["follow", "follow.enabled", "follow.registries", "images.origins"], refused
+    assert list(refused) == ["follow", "follow.enabled", "follow.checkImages", "follow.registries", "images.origins"], (
+        refused
+    )
     assert all("images.build is true" in text for text in refused.values())
 
 
@@ -81,11 +83,15 @@ def test_null_groups_have_their_defaults(where, render):
 
 
 @pytest.mark.parametrize("where", ["chart", "subchart"])
-@pytest.mark.parametrize("features", [{}, FEATURES | {"follow.registries": ["example.com"]}], ids=["plain", "all"])
+@pytest.mark.parametrize(
+    "features",
+    [{}, FEATURES | {"follow.registries": ["example.com"], "follow.checkImages": True}],
+    ids=["plain", "all"],
+)
 def test_null_values_are_what_the_readme_says(where, features, render):
-    leaves = [value for value in VALUES.values() if value.schema is not None]
+    leaves = [value for value in VALUES.values() if value.schema is not None and value.name != "enabled"]
     output = render({value.name: None for value in leaves} | features, where)
-    removed = ("nodeSelector", "resources", "adoptKeys", "dashboards.labels")  # An empty map would be merged.
+    removed = ("nodeSelector", "resources", "adoptKeys", "dashboards.labels", "duration", "renewBefore")
     written = {value.name: None if value.name.endswith(removed) else unset(value) for value in leaves}
     assert parse(output) == parse(render(written | features, where))
     assert "kind: Deployment" in output

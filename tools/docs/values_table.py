@@ -29,10 +29,14 @@ $ helm install habitat-webhook deploy/chart --namespace habitat-webhook --create
 Read [how to install](../../docs/install.md) first, and later [how to upgrade and
 uninstall](../../docs/upgrade-uninstall.md). Helm refuses values that are not in these tables.
 
-A value that is `null`, or whose entries are commented out, is not set. A list or a map is then empty, and `runAsUser`
-and `priorityClassName` are omitted. `admission.workloads`, `serve.events`, and `networkPolicy.enabled` are turned off.
-Any other value, and a whole group such as `serve`, has its default. Helm 4.2 ignores `null` in the values.yaml of a
-parent chart, so write `""` or `[]` there.
+A value that is `null`, or whose entries are commented out, is not set:
+
+- A list or a map is empty.
+- `runAsUser`, `priorityClassName`, and the durations for cert-manager are omitted.
+- `admission.workloads`, `serve.events`, `follow.checkImages`, and `networkPolicy.enabled` are turned off.
+- Any other value, and a whole group such as `serve`, has its default.
+
+Helm 4.2 ignores `null` in the values.yaml of a parent chart, so write `""` or `[]` there.
 """
 
 

@@ -1,5 +1,5 @@
 # Alert rules, for `rule_files` of Prometheus. With monitoring.alerts.enabled the chart creates a PrometheusRule from them.
-# docs/monitoring.md says how to route them, and docs/runbook.md what to do about each.
+# docs/runbook.md says how to route them, and what to do about each.
 #
 # The thresholds fit every healthy installation. To change a threshold, copy this file.
 #
@@ -30,7 +30,8 @@ groups:
             cannot be created. If it finds no controller either, only this alert fires.
           runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookabsent
 
-      # The delay lets Prometheus notice that all pods have gone. That outage pages only as HabitatWebhookAbsent.
+      # The delay is longer than that of HabitatWebhookAbsent, so that an outage of all pods pages only once. After such an
+      # outage, only new failures count.
       - alert: HabitatWebhookCallsFail
         expr: |-
           sum by (cluster, name) (
@@ -45,9 +46,13 @@ groups:
               increase(apiserver_admission_webhook_rejection_count{name=~".+[.]habitat[.]sh", error_type="calling_webhook_error"}[10m])
             )
           ) > 0
-          unless on (cluster) ALERTS{alertname="HabitatWebhookAbsent"}
-          unless on (cluster) last_over_time(ALERTS{alertname="HabitatWebhookAbsent", alertstate="firing"}[12m])
-        for: 2m
+          unless on (cluster) ALERTS{alertname="HabitatWebhookAbsent", alertstate="firing"}
+          unless on (cluster) (
+            last_over_time(ALERTS{alertname="HabitatWebhookAbsent", alertstate="firing"}[12m])
+            unless on (cluster)
+            increase(apiserver_admission_webhook_rejection_count{name=~".+[.]habitat[.]sh", error_type="calling_webhook_error"}[2m]) > 0
+          )
+        for: 4m
         labels: {severity: critical, namespace: habitat-webhook}
         annotations:
           summary: The API server rejects objects because the webhook does not respond.
@@ -179,12 +184,12 @@ groups:
           runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookpolicyrefused
   - name: habitat-webhook.certificates
     rules:
-      # A renewal is due when a third of the lifetime is left, and at the latest ten days, 864000 seconds, before its end.
-      # With cert-manager, the chart replaces that number with renewBefore.
+      # A renewal is due when a third of the lifetime is left. If it is due later, replace Inf with three times the seconds
+      # that are left then. With cert-manager, the chart does that for renewBefore.
       - alert: HabitatWebhookCertificateNotRenewed
         expr: |-
           min by (cluster) (
-            habitat_webhook_certificate_expires_in_seconds < 0.25 * clamp_max(habitat_webhook_certificate_lifetime_seconds, 3 * 864000)
+            habitat_webhook_certificate_expires_in_seconds < 0.25 * clamp_max(habitat_webhook_certificate_lifetime_seconds, Inf)
           )
         for: 15m
         labels: {severity: warning, namespace: habitat-webhook}
@@ -197,7 +202,7 @@ groups:
       - alert: HabitatWebhookCertificateExpires
         expr: |-
           min by (cluster) (
-            habitat_webhook_certificate_expires_in_seconds < 0.1 * clamp_max(habitat_webhook_certificate_lifetime_seconds, 3 * 864000)
+            habitat_webhook_certificate_expires_in_seconds < 0.1 * clamp_max(habitat_webhook_certificate_lifetime_seconds, Inf)
           )
         for: 5m
         labels: {severity: critical, namespace: habitat-webhook}
@@ -362,7 +367,7 @@ groups:
             have no endpoint.
           runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhooknoleader
 
-      # So has a workload.
+      # A workload that has its own series has its own alert, too.
       - alert: HabitatWebhookServiceCrashLoop
         expr: |-
           max by (cluster) (habitat_webhook_crash_looping_pods)

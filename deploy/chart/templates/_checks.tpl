@@ -59,11 +59,11 @@ kube-system, and every release looks new (helm, pkg/engine/funcs.go). So only th
 {{- end }}
 {{- end }}
 
-{{/* Refuse what cert-manager would (cert-manager, internal/apis/certmanager/validation, ValidateDuration). */}}
+{{/* Refuse what cert-manager would (cert-manager, internal/apis/certmanager/validation, ValidateDuration). Its default is 2160h. */}}
 {{- define "habitat-webhook.checkDurations" -}}
-{{- $duration := include "habitat-webhook.seconds" .duration | atoi }}
-{{- $renewBefore := include "habitat-webhook.seconds" .renewBefore | atoi }}
+{{- $duration := .duration | default "2160h" | include "habitat-webhook.seconds" | atoi }}
+{{- $renewBefore := .renewBefore | default "5m" | include "habitat-webhook.seconds" | atoi }}
 {{- if or (lt $duration 3600) (lt $renewBefore 300) (ge $renewBefore $duration) }}
-  {{- fail (printf "certificates.certManager has duration %s and renewBefore %s: cert-manager needs a duration of at least 1h, and a shorter renewBefore of at least 5m. Set renewBefore to about a third of duration." .duration .renewBefore) }}
+  {{- fail (printf "certificates.certManager has duration %q and renewBefore %q: cert-manager needs a duration of at least 1h, and a shorter renewBefore of at least 5m. Set renewBefore to about a third of duration." .duration .renewBefore) }}
 {{- end }}
 {{- end }}

@@ -7,6 +7,7 @@ Add the values that are missing. Helm removes those that are null, and `helm upg
 values.yaml by that of the installed release (helm, pkg/action/upgrade.go, reuseValues). Each template calls this first.
 */}}
 {{- define "habitat-webhook.completeValues" -}}
+{{- $isFromFirstRelease := not (hasKey .Values "enabled") -}}
 {{- range $entry := .Files.Get "unset-values.yaml" | fromYamlArray -}}
 {{- $path := first $entry | splitList "." -}}
 {{- $group := $.Values -}}
@@ -14,7 +15,7 @@ values.yaml by that of the installed release (helm, pkg/action/upgrade.go, reuse
 {{- $group = get $group . -}}
 {{- end -}}
 {{- if kindIs "invalid" (index $group (last $path)) -}}
-{{- $_ := set $group (last $path) (last $entry) -}}
+{{- $_ := set $group (last $path) ($isFromFirstRelease | ternary (last $entry) (index $entry 1)) -}}
 {{- end -}}
 {{- end -}}
 {{- end }}

@@ -18,9 +18,9 @@ namespace after these relabelings, so the series of groups get a copy of it, unl
 {{- define "habitat-webhook.alerts" -}}
 {{- $rules := .Files.Get "dashboards/alerts.yaml" -}}
 {{- $rules = replace "namespace: habitat-webhook}" (printf "namespace: %q}" .Release.Namespace) $rules -}}
-{{- if eq .Values.certificates.mode "certManager" -}}
+{{- if and (eq .Values.certificates.mode "certManager") .Values.certificates.certManager.renewBefore -}}
 {{- $renewBefore := include "habitat-webhook.seconds" .Values.certificates.certManager.renewBefore -}}
-{{- $rules = replace "3 * 864000" (printf "3 * %s" $renewBefore) $rules -}}
+{{- $rules = replace ", Inf)" (printf ", 3 * %s)" $renewBefore) $rules -}}
 {{- end -}}
 {{- $rules -}}
 {{- end }}

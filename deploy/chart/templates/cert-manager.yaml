@@ -16,8 +16,12 @@ spec:
   dnsNames:
     - {{ $name }}.{{ .Release.Namespace }}.svc
     - {{ $name }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
-  duration: {{ .Values.certificates.certManager.duration }}
-  renewBefore: {{ .Values.certificates.certManager.renewBefore }}
+  {{- with .Values.certificates.certManager.duration }}
+  duration: {{ . }}
+  {{- end }}
+  {{- with .Values.certificates.certManager.renewBefore }}
+  renewBefore: {{ . }}
+  {{- end }}
   usages: [digital signature, server auth]
   privateKey: {algorithm: ECDSA, size: 256, rotationPolicy: Always}
   issuerRef:

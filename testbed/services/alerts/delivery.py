@@ -74,7 +74,7 @@ class _Test:
         self.expected: list[Delivery] = []
         self.redis, self.web = run.new(PUBLIC_REDIS, "--topology=leader"), run.new(WEB["healthy"], "--replicas=2")
         self.web.container["readinessProbe"] = {"exec": {"command": ["test", "!", "-e", _BROKEN]}, "periodSeconds": 2}
-        self.old = run.new(WEB["healthy"], "--name=old", "--replicas=1")
+        self.old = run.new(WEB["healthy"], "--name=old", "--replicas=2")
         self.old.annotations["habitat.sh/ring"] = "old"
         consumers.start(self.redis, self.web, self.old)
 
