@@ -8,6 +8,8 @@ import pytest
 from testbed.samples.pods import a_pod, patched, with_redis
 from webhook.common.names.keys import LAUNCH_SCRIPT, RECOMMENDED
 
+USER_FILE = "../../pkgs/{}/ledger/1.0/20260101000000/SVC_USER"
+
 
 def script(service="ledger", marker="true", volume="own", **container):
     mounts = [{"name": "own", "mountPath": f"/hab/svc/{service}/var", "subPath": "var"}]
@@ -40,7 +42,9 @@ def run(files, root, broken=""):
     service, programs = root / "hab/svc/ledger", root / "bin"
     for path in ("data/var/", "var/", *files):
         (service / path).parent.mkdir(parents=True, exist_ok=True)
-        (service / path).mkdir() if path.endswith("/") else (service / path).write_text("keeper")
+        (service / path).mkdir() if path.endswith("/") else (service / path).write_text(
+            "acme" if "acme" in path else "core"
+        )
     programs.mkdir()
     bodies = {"chown": "echo $2:${3##*/}", "hab": "echo $1"} | ({broken: "exit 1"} if broken else {})
     for name, body in bodies.items():
@@ -55,7 +59,8 @@ def run(files, root, broken=""):
     [
         ([], ["hab:data", "hab:var"]),
         (["data/lost+found/"], ["hab:data", "hab:var"]),
-        (["../../pkgs/acme/ledger/1.0/2026/SVC_USER"], ["keeper:data", "keeper:var"]),
+        ([USER_FILE.format("core")], ["core:data", "core:var"]),
+        ([USER_FILE.format("acme"), USER_FILE.format("core")], ["acme:data", "acme:var"]),
         (["data/lost+found/#12"], ["hab:var"]),
         (["data/.hidden"], ["hab:var"]),
         (["data/empty directory/"], ["hab:var"]),

@@ -23,7 +23,9 @@ def is_prepared(printed):
         (("acme/ledger", STORAGE), True),
         (("acme/ledger", "--clustered"), True),
         (("core/mariadb", STORAGE), True),
-        (("core/mariadb", STORAGE, "--offline", "--recommended"), True),
+        (("core/mariadb", STORAGE, "--image=example.com/own:1"), True),
+        (("acme/ledger", STORAGE, "--image=example.com/own:1"), False),
+        (("core/mariadb", STORAGE, "--offline", "--recommended"), False),
         (("acme/ledger", STORAGE, "--offline", "--recommended"), False),
         (("acme/ledger", STORAGE, "--offline"), False),
         (("acme/ledger", STORAGE, "--no-recommended"), False),
@@ -75,4 +77,4 @@ def test_package_that_is_known_to_fail_gets_a_note_until_its_volume_is_prepared(
     def note(*flags):
         return "does not start on a new volume" in new("core/mariadb", STORAGE, *flags).notes
 
-    assert [note(), note("--offline"), note("--offline", "--recommended"), note("--restricted")] == [0, 1, 0, 1]
+    assert [note(), note("--offline"), note("--restricted")] == [False, True, True]

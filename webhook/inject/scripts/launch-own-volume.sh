@@ -3,8 +3,12 @@
 # `chown` fails on a new volume. A directory with files keeps its owner. A failure must not keep the Supervisor from starting.
 (
   for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
+  # A package can wrap the public one of the same name, so the other origins come last.
   user=hab
-  for file in /hab/pkgs/*/__SERVICE__/*/*/SVC_USER; do [ -s "$file" ] && read -r user <"$file"; done
+  for file in /hab/pkgs/core/__SERVICE__/*/*/SVC_USER; do [ -s "$file" ] && read -r user <"$file"; done
+  for file in /hab/pkgs/*/__SERVICE__/*/*/SVC_USER; do
+    [ "${file#*/pkgs/core/}" = "$file" ] && [ -s "$file" ] && read -r user <"$file"
+  done
   # shellcheck disable=SC2043 # There can be two.
   for dir in __FOLDERS__; do
     # A new ext4 volume has lost+found, and `--keep-var` adds var. The directory is empty if find prints nothing else.

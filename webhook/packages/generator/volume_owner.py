@@ -8,6 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from webhook.common.findings.links import DOCS_URL
+from webhook.common.names.keys import RECOMMENDED
+from webhook.common.objects.image_reference import ImageReference, release_number
 from webhook.common.plans.model import UNKNOWN_PLAN
 from webhook.packages.generator.existing import Existing
 from webhook.packages.generator.model import WorkloadOptions
@@ -25,10 +27,12 @@ def prepares_volume(description: Description, workload: WorkloadOptions, existin
         return False
     if running.has_recommended:
         return True
-    if workload.restricted or description.user == "root":
+    # The script needs /bin/sh. `image` and the exporter link that, and put the release into the tag.
+    is_exported = bool(release_number(ImageReference.parse(workload.image).tag))
+    if workload.restricted or description.user == "root" or not (is_exported or workload.plan.must_own_data):
         return False
     if not running:
-        return is_new or existing.has_only_claims or (workload.plan.must_own_data and workload.takes_new_defaults)
+        return is_new or existing.has_only_claims
     return running.kind == "Deployment" or (workload.keeps_var and not has_var_mount(description, running))
 
 
@@ -39,5 +43,5 @@ def owner_notes(description: Description, workload: WorkloadOptions, existing: E
     if workload.restricted and existing.has_only_claims and (workload.plan.must_own_data or not workload.plan.names):
         yield f"the claims of {workload.name} exist: if you had mounted them with subPath, repeat that ({_LINK})"
     elif workload.plan.must_own_data and not workload.declines_recommended:
-        step = "before its first start, patch the manifest" if workload.restricted else "add --recommended"
-        yield f"{description.package} does not start on a new volume, which belongs to root: {step} ({_LINK})"
+        step = "patch the manifest" if workload.restricted else f'give its pods the annotation {RECOMMENDED}: "true"'
+        yield f"{description.package} does not start on a new volume, which belongs to root: first {step} ({_LINK})"
