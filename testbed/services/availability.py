@@ -13,7 +13,7 @@ from testbed.services.clients import Traffic, client, redis
 from testbed.services.databases import other_clients
 from testbed.services.group import POLL_SECONDS, Group, Setup, with_failure, without_failure
 from testbed.services.nodes import FAILING, SECOND, THIRD, Failure
-from testbed.services.packages import FENCED, POSTGRESQL, RECONFIGURING_REDIS, REDIS_SNAPSHOT
+from testbed.services.packages import FENCED, POSTGRESQL, PUBLIC_REDIS, RECONFIGURING_REDIS, REDIS_SNAPSHOT
 from testbed.services.results import Result
 from testbed.services.scenario import Run, Scenario
 from testbed.services.workload import Pod, until
@@ -22,6 +22,8 @@ PER_SECOND = 5
 FAILOVER_SECONDS, CRASH_LOOP_SECONDS, READ_SECONDS, HUNG_SECONDS = 16, 20, 20, 60
 SYNCHRONOUS_FAILOVER_SECONDS = 18
 """The target for PostgreSQL is 0.6 of Patroni's time. Its leader lock expires after 30 s by default."""
+RESTART_SECONDS = 4
+"""The public Redis has no `reconfigure` hook, so it restarts in its new role."""
 KUBELET_SECONDS, PAIR_SECONDS = 10, 20
 """These two limits count from the time at which Kubernetes marks the pod as not Ready."""
 MARGIN_SECONDS = 5
@@ -33,13 +35,14 @@ def _require_gap(result: Result, limit: float) -> None:
     result.require(result.traffic.longest_gap <= limit, f"no write for more than {limit} s")
 
 
-def _node_fails(run: Run, group: Group, result: Result, failure: Failure) -> None:
+def _node_fails(run: Run, group: Group, result: Result, failure: Failure, restart_seconds: float = 0) -> None:
     failure.prepare(run)
     with group.writes(PER_SECOND) as result.traffic:
         with failure.during(run) as began:
             nodes.sit_out(run, result.operation, began)
         group.judge_recovery(result)
-    _require_gap(result, SYNCHRONOUS_FAILOVER_SECONDS if group.database.SYNCHRONOUS else FAILOVER_SECONDS)
+    limit = SYNCHRONOUS_FAILOVER_SECONDS if group.database.SYNCHRONOUS else FAILOVER_SECONDS
+    _require_gap(result, limit + restart_seconds)
 
 
 def _direct_writes(group: Group, pod: Pod, clients: contextlib.ExitStack) -> Traffic:
@@ -148,8 +151,10 @@ def _scenarios() -> list[Scenario]:
     fenced = Setup(RECONFIGURING_REDIS, spread.layout, FENCED)
     postgresql = Setup(POSTGRESQL, spread.layout, volumes=True)
     pair = functools.partial(_marked, limit=PAIR_SECONDS)
+    restarting = functools.partial(_node_fails, restart_seconds=RESTART_SECONDS)
     rows: list[tuple[str, Setup, Failure, Callable[..., None]]] = [
         ("node-dies", spread, nodes.POWER_OFF, _node_fails),
+        ("public-redis/node-dies", Setup(PUBLIC_REDIS, spread.layout, volumes=True), nodes.POWER_OFF, restarting),
         ("pair-leader", Setup(RECONFIGURING_REDIS, (FAILING, SECOND)), nodes.POWER_OFF, pair),
         ("pair-follower", Setup(RECONFIGURING_REDIS, (THIRD, FAILING)), nodes.POWER_OFF, pair),
         ("follower-reads", Setup(RECONFIGURING_REDIS, (SECOND, THIRD, FAILING)), nodes.POWER_OFF, _follower_reads),

@@ -302,7 +302,8 @@ def test_explain_knows_every_code_that_the_manual_names() -> None:
     words = {word for page in DOCS.rglob("*.md") for word in re.findall(r"`((?:[A-Z][a-z]+){2,})`", page.read_text())}
     of_kubernetes = {"ContainerCreating", "CreateContainerConfigError", "FailedCreate", "FailedDelete", "OnDelete"}
     of_kubernetes |= {"OnFailure", "OrderedReady", "PodLifecycleSleepAction", "ReadWriteOnce", "RollingUpdate"}
-    of_kubernetes |= {"ReadWriteMany"}
+    of_kubernetes |= {"ReadWriteMany", "CrashLoopBackOff", "ErrImagePull", "FailedMount", "FailedPreStopHook"}
+    of_kubernetes |= {"ImagePullBackOff", "ProgressDeadlineExceeded", "RunContainerError"}
     other_names = {"HandingOver", "PolicyTest", "FollowRecord", "InjectionRecord", "RingPod", "SupervisorSpec"}
     assert words - {entry.code for entry in all_codes()} - of_kubernetes - other_names == set()
 

@@ -308,7 +308,7 @@ def test_status_escapes_control_characters() -> None:
 
 
 def test_every_field_of_the_json_is_in_the_documentation() -> None:
-    described = set(re.findall("`([^`]+)`", (DOCS / "command-line.md").read_text().partition("## JSON")[2]))
+    described = set(re.findall("`([^`]+)`", (DOCS / "reference/json.md").read_text()))
     words = {word for text in described for word in re.findall(r"\w+", text)}
 
     def names(value: Any) -> set[str]:

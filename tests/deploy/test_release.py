@@ -162,6 +162,17 @@ def test_notes_suit_new_and_existing_installations(released: Path) -> None:
     assert f"$ pipx install {SOURCE}/releases/download/v{VERSION}/{wheel.name}\n" in notes
 
 
+def test_manual_verifies_a_signature_as_the_notes_do_and_for_the_workflow_that_signs(released: Path) -> None:
+    def flags(text: str) -> list[str]:
+        return re.findall(r"--certificate-\S+ \S+", text)
+
+    page = (ROOT / "docs/stability.md").read_text().replace(REPOSITORY, SOURCE).replace("VERSION", VERSION)
+    identity, _issuer = flags((released / "notes.md").read_text())
+    assert flags(page) == [identity, _issuer]
+    workflow = (ROOT / identity.partition(f"{SOURCE}/")[2].partition("@")[0]).read_text()
+    assert ['tags: ["v*"]' in workflow, workflow.count("cosign sign --yes")] == [True, 2]
+
+
 def test_notes_have_no_line_breaks_in_sentences(released: Path) -> None:
     """GitHub shows each of them."""
     notes = (released / "notes.md").read_text()

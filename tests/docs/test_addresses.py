@@ -30,6 +30,7 @@ SUBJECTS = {
     "hardened-pods.md": "run without root",
     "migrate-from-the-operator.md": "move from the Habitat operator",
     "move-from-vms-or-compose.md": "move from virtual machines or Compose",
+    "node-maintenance.md": "drain and upgrade nodes",
     "pod-fields.md": "fields that behave differently",
     "rings.md#let-the-controller-reach-the-supervisors": "let the controller reach them",
     "upgrade-uninstall.md": "upgrade, roll back, or uninstall",

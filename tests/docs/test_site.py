@@ -86,6 +86,10 @@ SEARCHES = {
     "install for one team": "/docs/install/",
     "is my data safe": "/docs/leaders/",
 }
+SYMPTOMS = (
+    *("CrashLoopBackOff", "ImagePullBackOff", "FailedMount", "FailedPreStopHook", "Readiness probe failed"),
+    *("Startup probe failed", "ProgressDeadlineExceeded", "Init:", "RunContainerError"),
+)
 RESULTS = """
 const roots = [...document.querySelectorAll("*")].map((element) => element.shadowRoot).filter(Boolean);
 return roots.flatMap((root) => [...root.querySelectorAll("a")]).map((link) => link.pathname);
@@ -107,15 +111,26 @@ def page():
         yield browser.Page(driver)
 
 
-@needs_browser
-@pytest.mark.parametrize("words", SEARCHES)
-def test_search_has_the_right_page_among_its_first_three_results(page, address, words):
+def search(page, address, words):
+    """Return the paths of the results."""
     page.driver.get(address)
     page.until(lambda: page.driver.execute_script("return [...document.body.children].some((each) => each.shadowRoot)"))
     page.driver.find_element(By.CSS_SELECTOR, ".md-search__button").click()
     page.until(lambda: page.driver.execute_script("return document.activeElement.shadowRoot?.activeElement"))
     page.driver.execute_cdp_cmd("Input.insertText", {"text": words})
-    assert SEARCHES[words] in page.until(lambda: page.driver.execute_script(RESULTS))[:3]
+    return page.until(lambda: page.driver.execute_script(RESULTS))
+
+
+@needs_browser
+@pytest.mark.parametrize("words", SEARCHES)
+def test_search_has_the_right_page_among_its_first_three_results(page, address, words):
+    assert SEARCHES[words] in search(page, address, words)[:3]
+
+
+@needs_browser
+@pytest.mark.parametrize("words", SYMPTOMS)
+def test_search_for_what_kubectl_prints_has_troubleshooting_first(page, address, words):
+    assert search(page, address, words)[0] == "/docs/troubleshooting/"
 
 
 @needs_browser

@@ -19,7 +19,14 @@ VERSION_PATTERNS = {
 
 REPOSITORY = re.compile(r'(?<=^REPOSITORY = "https://github.com/)[^"]+', re.MULTILINE)
 _HOME = re.compile(r"(?<=^home: https://github.com/).+", re.MULTILINE)
-_FILES_WITH_LINKS = ("pyproject.toml", "webhook/**/*.py", "deploy/**/*.yaml", "deploy/**/*.json", "tests/**/*.txt")
+_FILES_WITH_LINKS = (
+    "pyproject.toml",
+    "docs/stability.md",
+    "webhook/**/*.py",
+    "deploy/**/*.yaml",
+    "deploy/**/*.json",
+    "tests/**/*.txt",
+)
 
 
 class ReleaseError(ValueError):

@@ -72,7 +72,7 @@ def count_summary(findings: Collection[Finding]) -> str:
 
 
 def finding_json(finding: Finding) -> dict[str, Any]:
-    """Return a finding as JSON values. docs/command-line.md#json describes the fields."""
+    """Return a finding as JSON values. docs/reference/json.md describes the fields."""
     kind = finding.kind
     return {
         "code": kind.code,

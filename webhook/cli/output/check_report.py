@@ -26,7 +26,7 @@ def as_text(results: Sequence[Finding], *, preinstall: bool) -> str:
 
 
 def as_json(results: Sequence[Finding]) -> dict[str, Any]:
-    """Return the results as JSON values. docs/command-line.md#json describes the fields."""
+    """Return the results as JSON values. docs/reference/json.md describes the fields."""
     return {
         "version": _JSON_VERSION,
         "ok": not findings.has_errors(results),

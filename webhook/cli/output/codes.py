@@ -79,7 +79,7 @@ def _lines(entry: CodeEntry) -> Iterator[str]:
 
 
 def as_json(entries: Sequence[CodeEntry]) -> dict[str, Any]:
-    """Return the entries as JSON values. docs/command-line.md#json describes the fields."""
+    """Return the entries as JSON values. docs/reference/json.md describes the fields."""
     codes = [
         {"code": entry.code, "meaning": entry.meaning, "advice": entry.advice, "link": f"{DOCS_URL}/{entry.link}"}
         for entry in entries

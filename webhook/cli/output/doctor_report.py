@@ -36,7 +36,7 @@ def restarts_text(report: DoctorReport) -> str:
 
 
 def as_json(report: DoctorReport) -> dict[str, Any]:
-    """Return the report as JSON values. docs/command-line.md#json describes the fields."""
+    """Return the report as JSON values. docs/reference/json.md describes the fields."""
     return {
         "version": _JSON_VERSION,
         "ok": not report.remaining_errors,

@@ -98,7 +98,7 @@ def _table(rows: Sequence[Sequence[str]]) -> list[str]:
 
 
 def as_json(explanations: Iterable[Explanation], notes: Sequence[str]) -> dict[str, Any]:
-    """Return the explanations as JSON values. docs/command-line.md#json describes the fields."""
+    """Return the explanations as JSON values. docs/reference/json.md describes the fields."""
     objects = list(map(_explanation_json, explanations))
     return {"version": _JSON_VERSION, "engine": __version__, "objects": objects, "notes": notes}
 

@@ -1,4 +1,4 @@
-"""Format a report on rings as JSON. docs/command-line.md#json describes the fields."""
+"""Format a report on rings as JSON. docs/reference/json.md describes the fields."""
 
 from __future__ import annotations
 
