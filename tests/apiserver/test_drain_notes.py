@@ -134,9 +134,10 @@ def test_advice_for_a_broken_group_lets_the_drain_finish_and_leaves_its_budget_a
         drain = ("drain", node, "--delete-emptydir-data")
         assert "disruption budget" in cluster.kubectl(*drain, "--timeout=1s", check=False)
         group.follow(f"{advice} --wait=false")
-        # No kubelet confirms that the containers have stopped.
+        # No kubelet confirms that the containers have stopped. The garbage collector may have removed the pods already.
         terminating = [name for name, pod in group.pods().items() if "deletionTimestamp" in pod["metadata"]]
-        group.kubectl("delete", "pod", "--force", *terminating)
+        for name in terminating:
+            group.kubectl("delete", "pod", "--force", "--ignore-not-found", name)
         assert "drained" in cluster.kubectl(*drain, "--timeout=10s")
     finally:
         cluster.kubectl("delete", "node", node)

@@ -173,8 +173,8 @@ def test_documented_api_server_metrics_exist(webhook_down: Cluster) -> None:
     ):
         sample = next((line for line in lines if line.startswith(selector.name + "{")), None)
         assert sample, f"{selector.name} is used by an alert, but not exported"
-        # Prometheus adds these two to every series (https://prometheus.io/docs/concepts/jobs_instances/).
-        assert all(f'{label}="' in sample for label in selector.labels - {"job", "instance"}), sample
+        # Prometheus adds the first two (https://prometheus.io/docs/concepts/jobs_instances/), and a store the third.
+        assert all(f'{label}="' in sample for label in selector.labels - {"job", "instance", "cluster"}), sample
 
 
 def test_selectors_for_velero_parse(cluster: Cluster) -> None:

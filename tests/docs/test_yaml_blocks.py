@@ -40,6 +40,11 @@ def as_object(document: dict) -> dict:
     if "metadata" in document:
         containers = [{"image": "i", **container} for container in document["spec"]["containers"]]
         return workload(annotations=SERVICE | document["metadata"]["annotations"], pod={"containers": containers})
+    if "spec" in document:  # This is a patch.
+        pod = document["spec"]["template"]["spec"]
+        containers = [{"image": "i", **container} for container in pod.get("containers", [{"name": "web"}])]
+        volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]
+        return workload(annotations=SERVICE, pod=pod | {"containers": containers, "volumes": volumes})
     return with_fields(**document)
 
 
