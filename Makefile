@@ -99,7 +99,7 @@ test-services: venv ## real services under a real Supervisor on three workers (S
 	@$(BIN)/python -m testbed.services --supervisor '$(SUPERVISOR)' \
 	  $(if $(filter command line,$(origin KUBECONFIG)),--kubeconfig '$(KUBECONFIG)') $(SERVICES)
 
-test-alerts: ## incidents through a real Prometheus and Alertmanager (40 minutes; SUPERVISOR=FOLDER)
+test-alerts: ## incidents through a real Prometheus and Alertmanager (45 minutes; SUPERVISOR=FOLDER)
 	@$(MAKE) -s test-services SERVICES='alerts $(SERVICES)'
 
 bench: venv ## measure beside reference servers in one run; prints one table with ratios
