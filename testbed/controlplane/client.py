@@ -88,6 +88,11 @@ class Cluster:
         """Return the PEM file of the CA that signed the API server's certificate."""
         return self.access.ca
 
+    @property
+    def minor_version(self) -> int:
+        """The minor version of Kubernetes, such as 34."""
+        return int(self.administer("GET", "/version")["gitVersion"].split(".")[1])
+
     def run_kubectl(
         self,
         *arguments: str,

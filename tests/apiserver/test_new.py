@@ -37,7 +37,15 @@ def test_manifest_runs_as_it_is(installed: Installed, builder: FakeBuilder) -> N
         installed.cluster.apply(result.stdout)
         for pod in wait_for_pods(installed.cluster, namespace, 3):
             assert "habitat.sh/injected" in pod["metadata"]["annotations"]
-        assert new(installed, builder, namespace, *flags).output == result.output
+        expected = result.output
+        if installed.cluster.minor_version < 31:
+            # The API server drops this field (kubernetes/website, feature gate MatchLabelKeysInPodAffinity). If `new`
+            # printed it again, the same line would cause a rollout after an upgrade of the cluster.
+            expected = expected.replace("                matchLabelKeys: [pod-template-hash]\n", "") + (
+                "note: the manifest keeps affinity.podAntiAffinity of the running workload; "
+                "use `kubectl edit` to change that\n"
+            )
+        assert new(installed, builder, namespace, *flags).output == expected
         assert "of Deployment/redis" in new(installed, builder, namespace, *flags, "--name", "cache").stderr
 
 

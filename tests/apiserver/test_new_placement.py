@@ -125,5 +125,4 @@ def test_stateful_set_creates_and_deletes_pods_as_the_manual_says(
             group.set_ready(ordinal, False)
         group.wait_for_status(readyReplicas=1)
         deleted = {ordinal for ordinal, pod in group.pods().items() if "deletionTimestamp" in pod}
-    minor = int(cluster.administer("GET", "/version")["gitVersion"].split(".")[1])
-    assert deleted == (deleted_from_1_37 if minor >= 37 else deleted_before_1_37)
+    assert deleted == (deleted_from_1_37 if cluster.minor_version >= 37 else deleted_before_1_37)
