@@ -5,7 +5,6 @@ from __future__ import annotations
 import contextlib
 import itertools
 import socket
-import threading
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -14,6 +13,7 @@ from testbed.controlplane.client import WaitError
 from testbed.installation.manifests import DEPLOY, parse
 from testbed.node import redis_image
 from testbed.node.pods import POLL_SECONDS, Manifest, Pods, is_ready
+from testbed.processes.server import repeating
 
 NAME = "redis-leader"
 """The name of the Deployment and of the leader's Service, and the value of the label `app`."""
@@ -77,19 +77,9 @@ class Group:
     @contextlib.contextmanager
     def writing(self) -> Iterator[None]:
         """Keep writing during the block. A write counts when a follower has confirmed it."""
-        address, stopped = self._service_address(), threading.Event()
-
-        def write() -> None:
-            while not stopped.wait(WRITE_INTERVAL_SECONDS):
-                self._try_write(address, copies=1)
-
-        thread = threading.Thread(target=write)
-        thread.start()
-        try:
+        address = self._service_address()
+        with repeating(lambda: self._try_write(address, copies=1), pause=WRITE_INTERVAL_SECONDS):
             yield
-        finally:
-            stopped.set()
-            thread.join()
 
     def lost(self, member: Manifest) -> set[str]:
         """Return the acknowledged entries that a member does not have."""

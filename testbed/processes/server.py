@@ -185,7 +185,7 @@ def expect_response(connection: socket.socket, uid: str) -> str:
 
 
 @contextlib.contextmanager
-def repeating(*calls: Callable[[], object]) -> Iterator[Callable[[], None]]:
+def repeating(*calls: Callable[[], object], pause: float = 0.005) -> Iterator[Callable[[], None]]:
     """Repeat each call in a thread until the block ends, and raise their errors.
 
     Yields a function that waits for more calls.
@@ -193,7 +193,7 @@ def repeating(*calls: Callable[[], object]) -> Iterator[Callable[[], None]]:
     stopped, results = threading.Event(), []
 
     def repeat(call: Callable[[], object]) -> None:
-        while not stopped.wait(0.005):
+        while not stopped.wait(pause):
             results.append(call())
 
     def wait_for_more_calls() -> None:

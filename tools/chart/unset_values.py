@@ -25,7 +25,7 @@ _TURNED_OFF = {
 }
 """Null removes the default of these, as it does for a list or a map."""
 _ADDED_AFTER_FIRST_RELEASE = {"rings.adoptKeys", "images.resources", "images.nodeSelector"}
-"""Null removes these, too. But if the values are those of 0.1.0, nobody has set them to null."""
+"""Null removes these, too. But in reused values of 0.1.0, they are missing because that release lacked them."""
 
 
 def unset(value: Value) -> Any:

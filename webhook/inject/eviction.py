@@ -81,9 +81,8 @@ def is_exposed_to_karpenter(pod: Mapping[str, Any], record: InjectionRecord, dat
         v["name"] for v in sequence(mapping(pod, "spec"), "volumes") if "emptyDir" in v and v["name"] in injected
     }
     is_ours = EVICTABLE_VOLUMES in record.members("annotations") or EVICTABLE_VOLUMES not in annotations
-    return (is_ours or _is_listed_by_webhook(pod)) and not scratch <= set(
-        string(annotations, EVICTABLE_VOLUMES).split(",")
-    )
+    listed = string(annotations, EVICTABLE_VOLUMES).split(",")
+    return (is_ours or _is_listed_by_webhook(pod)) and not scratch.issubset(listed)
 
 
 def _data_volume(spec: SupervisorSpec, storage: Storage) -> str | None:

@@ -123,7 +123,7 @@ class _Test:
         self.installation.kubectl("patch", "secret", _TLS_SECRET, "--patch", patch)
 
     def lose_group_and_controller(self) -> None:
-        """Let a group serve nobody. It must be neither resolved nor sent again when the controllers stop and return."""
+        """Break a group. Its alert must be neither resolved nor sent again when the controllers stop and return."""
         group = self.begin("GroupNotServing", "pager", self.run.namespace)
         self._in_web_pods("touch", _BROKEN)
         group.wait()

@@ -8,12 +8,12 @@ from __future__ import annotations
 import contextlib
 import json
 import re
-import threading
 from collections.abc import Iterator
 from pathlib import Path
 
 from testbed.controlplane.client import Cluster
 from testbed.installation.manifests import Document
+from testbed.processes.server import repeating
 
 POD = "__meta_kubernetes_pod_"
 _POLL_SECONDS = 2
@@ -27,21 +27,14 @@ def label_of(key: str) -> str:
 @contextlib.contextmanager
 def discovered_pods(cluster: Cluster, namespace: str, file: Path) -> Iterator[None]:
     """Keep the file up to date during the block."""
-    stopped = threading.Event()
 
     def poll() -> None:
-        while not stopped.wait(_POLL_SECONDS):
-            pods = json.loads(cluster.kubectl("get", "pods", f"--namespace={namespace}", "--output=json"))
-            (draft := file.with_suffix(".new")).write_text(json.dumps([t for p in pods["items"] for t in _targets(p)]))
-            draft.replace(file)
+        pods = json.loads(cluster.kubectl("get", "pods", f"--namespace={namespace}", "--output=json"))
+        (draft := file.with_suffix(".new")).write_text(json.dumps([t for p in pods["items"] for t in _targets(p)]))
+        draft.replace(file)
 
-    thread = threading.Thread(target=poll)
-    thread.start()
-    try:
+    with repeating(poll, pause=_POLL_SECONDS):
         yield
-    finally:
-        stopped.set()
-        thread.join()
 
 
 def _targets(pod: Document) -> Iterator[Document]:

@@ -165,7 +165,7 @@ def _effective_lines(text: str) -> Iterable[str]:
 def _without_messages(text: str) -> Iterator[str]:
     """Yield the lines of a script, except for commands that only print text for people.
 
-    The output of a function or of a redirected block may end up in a file, and so may a text that starts with a path.
+    The output of a function or of a redirected block may end up in a file, and so may a line that starts with a path.
     """
     lines = [line.strip() for line in text.splitlines()]
     is_redirected, depth = any(map(_REDIRECTED_OUTPUT.match, lines)), 0
