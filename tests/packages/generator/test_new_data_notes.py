@@ -102,6 +102,7 @@ def test_development_mode_has_the_first_note_and_none_about_loopback(new):
     assert "--config 'dev.mode = false' and --storage SIZE" in notes("--config=dev.mode = true").splitlines()[0]
     in_memory, on_disk = (notes("--storage=1Gi", f"--config=dev.mode = {mode}") for mode in ("true", "false"))
     assert ["in memory" in in_memory, "loopback" in in_memory] == [True, False]
+    assert "add IPC_LOCK to securityContext.capabilities.add" in in_memory
     assert ["in memory" in on_disk, "loopback" in on_disk] == [False, True]
 
 

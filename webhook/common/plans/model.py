@@ -204,9 +204,11 @@ class Plan(_Table, frozen=True, kw_only=True):
     runs_as_root: bool = False
     """Whether the service keeps the privileges of a pod that starts as root. It turns off the warnings about those."""
     must_own_data: bool = False
-    """Whether its hooks fail on a volume that belongs to root. Other known plans get no init container for that."""
+    """Whether its hooks fail on a volume that belongs to root. Other known plans get no marker for that."""
     development_mode: str = ""
     """The boolean setting with which the service keeps its data in memory, and listens on all addresses."""
+    production_capability: str = ""
+    """The capability without which the service starts only in that mode."""
     data_in_var: str = ""
     """The folder of the service that has its data, if that is not its data folder. It turns on DataInVar."""
     data_variable: str = ""

@@ -39,11 +39,7 @@ def data_notes(description: Description, workload: WorkloadOptions) -> Iterator[
     package, is_certain = description.package, description.keeps_data or workload.plan.data_in_var
     has_data = is_certain or description.template_with_data_in_var
     if workload.is_in_development_mode(description):
-        flag = config_flag(workload.plan.development_mode, value=False)
-        yield (
-            f"{package} runs in its development mode, which keeps all data in memory, even with --storage: to keep "
-            f"the data, add {flag}{'' if workload.storage else ' and --storage SIZE'}"
-        )
+        yield _development_note(description, workload)
     elif has_data and not workload.storage:
         evidence = "" if is_certain else f". Its {description.template_with_data_in_var} seems to put that data in var"
         flags = "--storage SIZE" if description.keeps_data and not workload.plan.data_in_var else _STORAGE_WITH_VAR
@@ -59,6 +55,18 @@ def data_notes(description: Description, workload: WorkloadOptions) -> Iterator[
             f"the {workload.replicas} pods will be separate servers, each with a part of the data{condition}. "
             f"If clients write to them, use {_better_shape(description, workload)} ({_PAGE}#choose-a-shape)"
         )
+
+
+def _development_note(description: Description, workload: WorkloadOptions) -> str:
+    flag = config_flag(workload.plan.development_mode, value=False)
+    note = (
+        f"{description.package} runs in its development mode, which keeps all data in memory, even with --storage: to "
+        f"keep the data, add {flag}{'' if workload.storage else ' and --storage SIZE'}"
+    )
+    if capability := workload.plan.production_capability:
+        note += f". The service then starts only if you add {capability} to securityContext.capabilities.add"
+        note += " of its container"
+    return note
 
 
 def _cluster_notes(description: Description, workload: WorkloadOptions) -> Iterator[str]:
