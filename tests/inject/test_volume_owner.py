@@ -93,60 +93,66 @@ def test_supervisor_starts_although_a_program_fails(broken, tmp_path):
     assert run([], tmp_path, broken) == ["sup"]
 
 
-def with_both(marker="true", mount=(), other=None, sidecar=None, **security):
+def with_both(marker="true", mount=(), sidecar=None, shared="own", **security):
     """Return a pod that names its volume in habitat.sh/data-volume, and also mounts it."""
     own = {"name": "own", "mountPath": "/hab/svc/ledger/data", "mountPropagation": "None"} | dict(mount)
-    mounts = [{key: value for key, value in own.items() if value}, {"name": "other", "mountPath": "/a"}]
-    volumes = [{"name": "own", "persistentVolumeClaim": {"claimName": "data"}}]
-    volumes += [{"name": "other"} | (other or {"projected": {"defaultMode": 0o644, "sources": []}})]
+    volumes = [{"name": name, "persistentVolumeClaim": {"claimName": name}} for name in ("own", "other")]
     spec = {"volumes": volumes, "securityContext": security}
+    mounts = [{key: value for key, value in own.items() if value}]
     pod = a_pod(with_redis(service="ledger", data_volume="own"), spec=spec, volumeMounts=mounts)
     pod["metadata"]["annotations"][RECOMMENDED] = marker
     if sidecar:
-        pod["spec"][sidecar] = [
-            *pod["spec"].get(sidecar, ()),
-            {"name": "logs", "image": "a", "volumeMounts": mounts[1:]},
-        ]
+        other = {"name": "logs", "image": "a", "volumeMounts": [{"name": shared, "mountPath": "/a"}]}
+        pod["spec"][sidecar] = [*pod["spec"].get(sidecar, ()), other]
         pod["metadata"]["annotations"]["habitat.sh/container"] = pod["spec"]["containers"][0]["name"]
     return patched(pod)
 
 
 @pytest.mark.parametrize(
-    ("difference", "fs_group"),
+    ("difference", "has_step"),
     [
-        ({}, None),
-        ({"marker": "false"}, 42),
-        ({"runAsUser": 42}, 42),
-        ({"fsGroup": 7}, 7),
-        ({"mount": {"subPath": "db"}}, 42),
-        ({"mount": {"mountPropagation": None}}, 42),
-        ({"other": {"emptyDir": {}}}, None),
-        ({"sidecar": "containers"}, None),
-        ({"other": {"emptyDir": {}}, "sidecar": "containers"}, 42),
-        ({"other": {"emptyDir": {}}, "sidecar": "initContainers"}, 42),
-        ({"other": {"persistentVolumeClaim": {"claimName": "uploads"}}}, 42),
-        ({"other": {"secret": {"secretName": "tls", "defaultMode": 0o440}}}, 42),
-        ({"other": {"projected": {"sources": [{"secret": {"items": [{"mode": 0o400}]}}]}}}, 42),
+        ({}, True),
+        ({"marker": "false"}, False),
+        ({"runAsUser": 42}, False),
+        ({"fsGroup": 42}, False),
+        ({"mount": {"subPath": "db"}}, False),
+        ({"mount": {"mountPropagation": None}}, False),
+        ({"sidecar": "containers", "shared": "other"}, True),
+        ({"sidecar": "containers"}, False),
+        ({"sidecar": "initContainers"}, False),
     ],
     ids=str,
 )
-def test_script_replaces_fs_group_only_if_nothing_else_needs_it(difference, fs_group):
+def test_files_stay_private_only_if_nothing_else_needs_the_group(difference, has_step):
     pod = with_both(**difference)
-    has_step = "chgrp" in pod["metadata"]["annotations"].get(LAUNCH_SCRIPT, "")
-    assert (pod["spec"]["securityContext"].get("fsGroup"), has_step) == (fs_group, fs_group is None)
+    assert ("g=o" in pod["metadata"]["annotations"].get(LAUNCH_SCRIPT, "")) is has_step
+    # The image may have a USER, which cannot write to a new volume without the group.
+    assert pod["spec"]["securityContext"]["fsGroup"] == 42
+    assert patched(pod) == pod
 
 
-@pytest.mark.parametrize(("is_own", "mode"), [(False, 0o660), (True, 0o600)], ids=["other", "own"])
-def test_script_opens_each_file_to_the_group_unless_the_service_owns_it(is_own, mode, tmp_path):
-    key = tmp_path / "hab/svc/ledger/data/key"
-    key.parent.mkdir(parents=True)
-    key.touch(0o600)
-    key.parent.chmod(0o700)
+@pytest.mark.parametrize(
+    ("mode", "owner", "expected"),
+    [
+        (0o770, 42, [0o700, 0o600, 0o644, 0o666, 0o660]),
+        (0o775, 42, [0o775, 0o660, 0o664, 0o666, 0o660]),
+        (0o750, 42, [0o750, 0o660, 0o664, 0o666, 0o660]),
+        (0o770, 0, [0o770, 0o660, 0o664, 0o666, 0o660]),
+    ],
+    ids=["opened by the kubelet", "never closed", "still closed", "of root"],
+)
+def test_script_closes_the_files_of_the_service_that_the_kubelet_has_opened(mode, owner, expected, tmp_path):
+    data, programs = tmp_path / "hab/svc/ledger/data", tmp_path / "bin"
+    files = {data / "key": 0o660, data / "a b": 0o664, data / "open": 0o666, data / "foreign": 0o660}
+    data.mkdir(parents=True)
+    for path, bits in files.items():
+        path.touch()
+        path.chmod(bits)
+    data.chmod(mode)
+    programs.mkdir()
+    (programs / "hab").symlink_to(shutil.which("true"))
     text = with_both()["metadata"]["annotations"][LAUNCH_SCRIPT].replace(" /hab/", f" {tmp_path}/hab/")
-    (tmp_path / "bin").mkdir()
-    (tmp_path / "bin/hab").symlink_to(shutil.which("true"))
-    # Only root could change an owner, so the name stands for it. The service always owns the directory.
-    command = ["/bin/sh", "-c", text.replace("-user 42", f"-name {'?*' if is_own else 'data'!r}")]
-    command[-1] = command[-1].replace("-group 42", f"-group {os.getgid()}")  # A setgid directory passes that on.
-    subprocess.run(command, env={"PATH": f"{tmp_path}/bin:{os.environ['PATH']}"}, check=True)
-    assert (key.stat().st_mode & 0o777, key.parent.stat().st_mode & 0o777) == (mode, 0o700)
+    # Only root could change an owner, so the name stands for it.
+    text = text.replace('-user "$3"', "! -name foreign").replace("$3:", f"{owner}:")
+    subprocess.run(["/bin/sh", "-c", text], env={"PATH": f"{programs}:{os.environ['PATH']}"}, check=True)
+    assert [path.stat().st_mode & 0o777 for path in (data, *files)] == expected

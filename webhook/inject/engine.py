@@ -28,7 +28,6 @@ from webhook.inject import (
     ports,
     probes,
     record,
-    volume_owner,
     volumes,
 )
 from webhook.inject.annotations.command_line import CommandLine, parse_command_line, with_wrapper
@@ -369,8 +368,7 @@ class _Injection:
         probes.write(patch, target, new_probes)
         lifecycle.write(patch, target, self.spec, spec, shell, collector, as_command=self.earlier.avoids_sleep_action)
         volumes.write(patch, target, self.spec, storage, collector, size_limit=settings.empty_dir_size_limit)
-        if not (script and volume_owner.replaces_fs_group(self.pod, container, spec, storage)):
-            filesystem.write_fs_group(patch, identity, spec, self.spec)
+        filesystem.write_fs_group(patch, identity, spec, self.spec)
         membership.write_labels(patch, self.metadata, membership.desired_labels(spec), collector)
         init_containers.write(patch, self.spec, target, [*filter(None, (copier, copy.container))], collector)
         if spec.options.resolve_members == "true":

@@ -82,21 +82,20 @@ def test_package_that_is_known_to_fail_gets_a_note_until_its_volume_is_prepared(
 
 
 @pytest.mark.parametrize(
-    ("hook", "has_fs_group"),
+    ("hook", "has_step"),
     [
-        (f"chmod 700 {DATA}", False),
-        (f'chmod -R 0750 "{DATA}/" || true', False),
-        (f"chmod go-rwx {VAR} {DATA}", False),
-        (f"chmod 770 {DATA}", True),
-        (f"chmod 755 {DATA}", True),
-        (f"chmod 600 {DATA}/key", True),
-        (f"chmod 700 {VAR}; ls {DATA}", True),
+        (f"chmod 700 {DATA}", True),
+        (f'chmod -R 0750 "{DATA}/" || true', True),
+        (f"chmod go-rwx {VAR} {DATA}", True),
+        (f"chmod 770 {DATA}", False),
+        (f"chmod 755 {DATA}", False),
+        (f"chmod 600 {DATA}/key", False),
+        (f"chmod 700 {VAR}; ls {DATA}", False),
     ],
 )
-def test_new_volume_gets_no_fs_group_if_a_hook_closes_it_to_the_group(hook, has_fs_group, new, api):
+def test_files_stay_private_if_a_hook_closes_the_new_volume_to_the_group(hook, has_step, new, api):
     first = new("acme/ledger", STORAGE, template=f"\n{hook}").apply(api)
-    assert (is_prepared(first), "fsGroup:" in inject(first.text).stdout) == (True, has_fs_group)
-    assert ("repeat that in runAsUser" in first.notes) is not has_fs_group
+    assert (is_prepared(first), "g=o" in inject(first.text).stdout) == (True, has_step)
     assert new("acme/ledger", STORAGE, template=f"\n{hook}").text == first.text
 
 

@@ -25,10 +25,10 @@ def var_folder(service: str) -> str:
     return f"/hab/svc/{service}/var"
 
 
-def mount_without_fs_group(volume: str, service: str) -> dict[str, str]:
-    """Return the mount of a data volume with which a manifest asks the webhook not to add fsGroup.
+def private_data_mount(volume: str, service: str) -> dict[str, str]:
+    """Return the mount of a data volume with which a manifest asks that private files stay private in spite of fsGroup.
 
-    `mountPropagation` has its default. It tells this mount from one that a user has written, whose pods keep fsGroup.
+    `mountPropagation` has its default. It tells this mount from one that a user has written, whose pods do not change.
     """
     return {"name": volume, "mountPath": data_folder(service), "mountPropagation": "None"}
 

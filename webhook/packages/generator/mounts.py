@@ -32,7 +32,7 @@ def mount_lines(description: Description, workload: WorkloadOptions) -> Iterator
     if volumes or workload.keeps_var or workload.mounts_data:
         yield "          volumeMounts:"
     if workload.mounts_data:
-        yield "            # With this mount, the webhook adds no fsGroup, which would undo the chmod of a hook."
+        yield "            # With this mount, private files stay private, although fsGroup opens them to the group."
         yield f"            - {flow_text(data_mount(description))}"
     if workload.keeps_var:
         yield f"            - {flow_text(var_mount(description))}  # the volume also keeps this folder"

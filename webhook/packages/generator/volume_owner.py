@@ -11,7 +11,7 @@ from webhook.common.findings.links import DOCS_URL
 from webhook.common.names.keys import RECOMMENDED
 from webhook.common.objects.image_reference import ImageReference, release_number
 from webhook.common.objects.raw import sequence
-from webhook.common.objects.volumes import mount_without_fs_group
+from webhook.common.objects.volumes import private_data_mount
 from webhook.common.plans.model import UNKNOWN_PLAN
 from webhook.packages.generator.existing import Existing
 from webhook.packages.generator.model import WorkloadOptions
@@ -39,11 +39,7 @@ def prepares_volume(description: Description, workload: WorkloadOptions, existin
 
 
 def mounts_data(description: Description, workload: WorkloadOptions, existing: Existing) -> bool:
-    """Avoid fsGroup for a service that owns its new volume, and closes it to the group.
-
-    At each mount of such a volume, the kubelet would give the group access to all files, and many services refuse a key
-    in that state (kubernetes/kubernetes, pkg/volume/volume_linux.go, `requiresPermissionChange`).
-    """
+    """Ask for launch-private-files.sh if a service owns its new volume, and closes it to the group."""
     running = existing.workload
     if not workload.prepares_volume:
         return False
@@ -53,16 +49,11 @@ def mounts_data(description: Description, workload: WorkloadOptions, existing: E
 
 
 def data_mount(description: Description) -> dict[str, str]:
-    return mount_without_fs_group("data", description.package.name)
+    return private_data_mount("data", description.package.name)
 
 
 def owner_notes(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
     """Yield a note if the service is known to fail on its volume, or if the claims may have another layout."""
-    if workload.mounts_data and existing.workload.kind != "StatefulSet":
-        yield (
-            f"a hook of {description.package} makes its data private, so its pods get no fsGroup: if you have given "
-            "the image a USER, repeat that in runAsUser, or the service cannot write to its volume"
-        )
     if existing.workload or not workload.storage or workload.prepares_volume:
         return
     if workload.restricted and existing.has_only_claims and (workload.plan.must_own_data or not workload.plan.names):
