@@ -12,8 +12,8 @@ from webhook.common.names.keys import LAUNCH_SCRIPT, RECOMMENDED
 USER_FILE = "../../pkgs/{}/ledger/1.0/20260101000000/SVC_USER"
 
 
-def script(service="ledger", marker="true", volume="own", **container):
-    mounts = [{"name": "own", "mountPath": f"/hab/svc/{service}/var", "subPath": "var"}]
+def script(service="ledger", marker="true", volume="own", mounts=(), **container):
+    mounts = [*mounts, {"name": "own", "mountPath": f"/hab/svc/{service}/var", "subPath": "var"}]
     volumes = [{"name": "own", "persistentVolumeClaim": {"claimName": "data"}}]
     options = {"service": service} | ({"data_volume": volume} if volume else {})
     pod = a_pod(with_redis(**options), spec={"volumes": volumes}, volumeMounts=mounts, **container)
@@ -49,6 +49,11 @@ def test_step_follows_each_way_to_name_the_data_volume(options, mount, has_step)
     pod = a_pod(with_redis(service="ledger", **options), spec={"volumes": volumes}, volumeMounts=mounts)
     pod["metadata"]["annotations"][RECOMMENDED] = "true"
     assert ("chown" in patched(pod)["metadata"]["annotations"].get(LAUNCH_SCRIPT, "")) is has_step
+
+
+def test_writable_var_is_given_away_beside_read_only_data():
+    data = {"name": "own", "mountPath": "/hab/svc/ledger/data", "readOnly": True}
+    assert "in /hab/svc/ledger/var;" in script(volume="", mounts=[data])
 
 
 def run(files, root, broken=""):
@@ -132,16 +137,16 @@ def test_files_stay_private_only_if_nothing_else_needs_the_group(difference, has
 
 
 @pytest.mark.parametrize(
-    ("mode", "owner", "expected"),
+    ("mode", "is_own", "expected"),
     [
-        (0o770, 42, [0o700, 0o600, 0o644, 0o666, 0o660]),
-        (0o775, 42, [0o775, 0o660, 0o664, 0o666, 0o660]),
-        (0o750, 42, [0o750, 0o660, 0o664, 0o666, 0o660]),
-        (0o770, 0, [0o770, 0o660, 0o664, 0o666, 0o660]),
+        (0o770, True, [0o700, 0o600, 0o644, 0o666, 0o660]),
+        (0o775, True, [0o775, 0o660, 0o664, 0o666, 0o660]),
+        (0o750, True, [0o750, 0o660, 0o664, 0o666, 0o660]),
+        (0o770, False, [0o770, 0o660, 0o664, 0o666, 0o660]),
     ],
-    ids=["opened by the kubelet", "never closed", "still closed", "of root"],
+    ids=["opened by the kubelet", "never closed", "still closed", "of another user"],
 )
-def test_script_closes_the_files_of_the_service_that_the_kubelet_has_opened(mode, owner, expected, tmp_path):
+def test_script_closes_the_files_of_the_service_that_the_kubelet_has_opened(mode, is_own, expected, tmp_path):
     data, programs = tmp_path / "hab/svc/ledger/data", tmp_path / "bin"
     files = {data / "key": 0o660, data / "a b": 0o664, data / "open": 0o666, data / "foreign": 0o660}
     data.mkdir(parents=True)
@@ -153,6 +158,6 @@ def test_script_closes_the_files_of_the_service_that_the_kubelet_has_opened(mode
     (programs / "hab").symlink_to(shutil.which("true"))
     text = with_both()["metadata"]["annotations"][LAUNCH_SCRIPT].replace(" /hab/", f" {tmp_path}/hab/")
     # Only root could change an owner, so the name stands for it.
-    text = text.replace('-user "$3"', "! -name foreign").replace("$3:", f"{owner}:")
+    text = text.replace('-user "$user"', f"! -name {'foreign' if is_own else 'data'}")
     subprocess.run(["/bin/sh", "-c", text], env={"PATH": f"{programs}:{os.environ['PATH']}"}, check=True)
     assert [path.stat().st_mode & 0o777 for path in (data, *files)] == expected

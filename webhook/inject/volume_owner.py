@@ -28,10 +28,9 @@ def step(pod: Fields, container: Fields, spec: SupervisorSpec, storage: Storage)
     """Return the step of the launch script, or ""."""
     if not (folders := " ".join(_folders(pod, container, spec.service, storage))):
         return ""
-    text = _SCRIPT.render(service=spec.service, folders=folders)
-    if _keeps_files_private(pod, container, spec, storage):
-        text += _PRIVATE_SCRIPT.render(folder=data_folder(spec.service))
-    return text
+    is_private = _keeps_files_private(pod, container, spec, storage)
+    last_step = _PRIVATE_SCRIPT.render(folder=data_folder(spec.service)) if is_private else ""
+    return _SCRIPT.render(service=spec.service, folders=folders, last_step=last_step)
 
 
 def _keeps_files_private(pod: Fields, container: Fields, spec: SupervisorSpec, storage: Storage) -> bool:
@@ -51,6 +50,7 @@ def _folders(pod: Fields, container: Fields, service: str, storage: Storage) -> 
     if not (identity_of(mapping(pod, "spec"), container).root and can_change_user(container)):
         return []
     mounts = {**storage.user_mounts, **storage.mounts}
-    if data_folder(service) not in mounts or mounts[data_folder(service)].get("readOnly"):
+    if data_folder(service) not in mounts:
         return []
-    return [path for path in (data_folder(service), var_folder(service)) if path in mounts]
+    folders = (data_folder(service), var_folder(service))
+    return [path for path in folders if path in mounts and not mounts[path].get("readOnly")]

@@ -85,7 +85,10 @@ def test_package_that_is_known_to_fail_gets_a_note_until_its_volume_is_prepared(
     ("hook", "has_step"),
     [
         (f"chmod 700 {DATA}", True),
-        (f'chmod -R 0750 "{DATA}/" || true', True),
+        (f'chmod -R 0700 "{DATA}/" || true', True),
+        (f"chmod u=rwx,go= {DATA}", True),
+        (f"chmod 750 {DATA}", False),
+        (f"chmod g-w {DATA}", False),
         (f"chmod go-rwx {VAR} {DATA}", True),
         (f"chmod 770 {DATA}", False),
         (f"chmod 755 {DATA}", False),

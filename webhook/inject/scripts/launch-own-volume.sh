@@ -20,4 +20,5 @@
     # shellcheck disable=SC3067 # All supported shells have -O.
     [ -O "$dir" ] && [ "$files" = "$dir" ] && chown -h "$user" "$dir" "$dir/lost+found" "$dir/var"
   done
+  __LAST_STEP__
 ) 2>/dev/null

@@ -22,7 +22,7 @@ _SCRATCH_WORDS = frozenset({"cache", "conf", "config", "lock", "pid", "run", "so
 _LOG_WORDS = frozenset({"log", "logdir", "logs"})
 
 _RESTRICTS_DATA_FOLDER = re.compile(
-    r"\bchmod(?: -[Rfv]{1,3})? (?:[0-7]?[0-7][0-6]0|[ugoa=+,rwxXs-]{0,20}g[uo]?[-=][ugoa=+,rwxXs-]{0,20}) "
+    r"\bchmod(?: -[Rfv]{1,3})? (?:[0-7]?[0-7]00|(?:u[=+][rwxX]{1,3},)?(?:go|og)(?:-rwx|=)) "
     r"[^;&|]{0,200}?"
     r"""(?:\{\{[ ~]*+pkg\.svc_data_path[ ~]*+\}++|/hab/svc/[\w-]++/data)["']?/?["']?(?![^\s;&|)])"""
 )
@@ -50,7 +50,7 @@ def follows_leader(texts: Mapping[str, str]) -> bool:
 
 
 def restricts_data_folder(texts: Mapping[str, str]) -> bool:
-    """Return whether a file runs `chmod` to make the data folder private, without full access for its group."""
+    """Return whether a file runs `chmod` to close the data folder to all but its owner."""
     return any(_RESTRICTS_DATA_FOLDER.search(line) for text in texts.values() for line in _code_lines(text))
 
 

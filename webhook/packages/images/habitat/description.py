@@ -98,7 +98,7 @@ class Description:
     """Whether it names its data folder only in messages, which releases up to 0.9.0 took for a sign of data."""
 
     restricts_data_folder: bool = False
-    """Whether a hook is seen to take permissions on the data folder itself away from its group."""
+    """Whether a hook is seen to close the data folder itself to all but its owner."""
 
     @property
     def plan_name(self) -> str:
