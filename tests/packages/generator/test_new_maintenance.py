@@ -98,11 +98,12 @@ def test_single_pod_loses_the_policy_when_it_grows(new, api):
         (REDIS, "25"),
         ((*REDIS, "--offline", "--recommended"), None),
         ((*REDIS, "--ready-command=true"), None),
+        ((*REDIS, '--config=appendonly = "no"'), None),
         (("core/redis", "--topology=leader"), None),
         (("core/redis", "--storage=1Gi"), None),
         ((*WEB, "--topology=leader", "--storage=1Gi"), None),
     ],
-    ids=["new", "may run", "own command", "no volume", "no leader", "own package"],
+    ids=["new", "may run", "own command", "only snapshots", "no volume", "no leader", "own package"],
 )
 def test_only_a_new_redis_group_with_volumes_replaces_an_unhealthy_leader(line, seconds, new):
     assert new(*line).annotations.get(UNHEALTHY) == seconds
@@ -117,3 +118,11 @@ def test_running_redis_is_only_advised_to_replace_an_unhealthy_leader_and_keeps_
     new(*REDIS, "--recommended").apply(api).annotations[UNHEALTHY] = "90"
     again = new(*REDIS)
     assert (again.annotations[UNHEALTHY], "lacks" in again.notes) == ("90", False)
+
+
+def test_running_redis_with_only_snapshots_is_not_advised_to_replace_its_leader_but_keeps_its_own_time(new, api):
+    running = new(*REDIS, "--offline").apply(api)
+    assert f"lacks {UNHEALTHY}" not in new(*REDIS).notes
+    assert UNHEALTHY not in new(*REDIS, "--recommended").annotations
+    running.annotations[UNHEALTHY] = "90"
+    assert new(*REDIS).annotations[UNHEALTHY] == "90"

@@ -15,6 +15,7 @@ from webhook.common.plans import self_fencing
 from webhook.packages.generator.existing import Existing, StoredObject
 from webhook.packages.generator.model import WorkloadOptions
 from webhook.packages.generator.setting_paths import nest
+from webhook.packages.generator.settings import has_setting
 from webhook.packages.images.habitat.description import Description
 
 FENCED_AFTER, UNHEALTHY_AFTER = "leader-fenced-after", "leader-unhealthy-after"
@@ -59,8 +60,13 @@ def _fenced_after(workload: WorkloadOptions) -> int | None:
 
 
 def _unhealthy_after(workload: WorkloadOptions) -> str:
-    """Return the time of the plan for a group with volumes. Another readiness command may fail for other reasons."""
-    setup = workload.setup
+    """Return the time of the plan for a group with volumes. Another readiness command may fail for other reasons.
+
+    A handover restarts all members. If all volumes are full, they would lose what is not in the durable format.
+    """
+    setup, durable = workload.setup, workload.durable_format
+    if durable and not has_setting(workload.own_settings, durable):
+        return ""
     has_usual_command = workload.ready_command in ("", setup.ready_command) and not workload.has_own_probe
     return str(setup.unhealthy_after or "") if workload.leader and workload.storage and has_usual_command else ""
 
