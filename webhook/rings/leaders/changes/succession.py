@@ -138,7 +138,8 @@ def _may_be_healthy(running: RunningLeader, follower: Member) -> bool:
     """
     leader = running.member
     process = leader.supervisor.process if leader.supervisor else None
-    if process is None or not leader.pod.reads_replication_field or _has_restarted_alone(running, follower):
+    cannot_restart = leader.hangs_at_start or _has_restarted_alone(running, follower)
+    if process is None or not leader.pod.reads_replication_field or cannot_restart:
         return follower.has_been_ready
     # When the leader has loaded its data, a follower can become Ready a moment before it.
     since = max(leader.ready_until, process.since, follower.ready_since)
@@ -148,18 +149,23 @@ def _may_be_healthy(running: RunningLeader, follower: Member) -> bool:
 
 
 def _has_restarted_alone(running: RunningLeader, follower: Member) -> bool:
-    """Return whether a follower has restarted in its new role, while the leader still has its earlier process.
+    """Return whether a follower has restarted with its group, while the leader still has its earlier process.
 
     Both save the same data when they stop. A leader that needs more than twice as long may be unable to save it.
     """
-    appointed_at, leader_started_at = running.record.led_since, running.member.service_started_at
-    if leader_started_at is None or follower.service_started_at is None:
+    leader_started_at, started_at = running.member.service_started_at, follower.service_started_at
+    if leader_started_at is None or started_at is None:
         return False
     if rank_of_data(running.group, running.state, follower).has_restarted:
         return False  # It has crashed, so it has saved nothing, and lacks what the others are still saving.
-    has_earlier_process = leader_started_at < appointed_at - timings.READINESS
-    follower_needed = follower.service_started_at - appointed_at
-    return has_earlier_process and 0 < 2 * follower_needed < running.group.now - appointed_at
+    # A group restarts for a new leader, or for a new setting. Each member gets a setting at another time, and only its
+    # probe shows when. A follower that has stopped long before another lacks the last writes.
+    stopped_at = min(running.member.ready_until, max(m.ready_until for m in running.followers)) - timings.READINESS
+    restarts = [running.record.led_since, *([stopped_at] if follower.ready_until > stopped_at else [])]
+    return any(
+        leader_started_at < began - timings.READINESS and 0 < 2 * (started_at - began) < running.group.now - began
+        for began in restarts
+    )
 
 
 def requested_member(running: RunningLeader) -> Member | Refusal | None:
