@@ -214,27 +214,3 @@ def test_service_of_a_hung_redis_leader_is_silent_after_two_lost_pings(is_redis,
         registry.identify_new([leader], NOW + 100 * step)
     known = registry.last_known(leader.uid)
     assert (known.is_service_silent, known.stalled_since or known.unreachable_since) == (is_silent, NOW)
-
-
-@pytest.mark.parametrize(
-    ("started", "changes", "pings", "hangs"),
-    [
-        (NOW - 3, {}, [ProbeError.SLOW] * 3, True),
-        (NOW - 3, {}, [ProbeError.SLOW, ProbeError.SLOW, None], False),
-        (NOW - 3, {}, [ProbeError.UNREACHABLE] * 3, False),
-        (NOW - 900, {}, [], False),
-        (NOW - 3, {"unhealthy_after": None}, [], False),
-        (NOW - 3, {"leader_label": None}, [], False),
-        (NOW - 3, {"reads_replication_field": False}, [], False),
-    ],
-    ids=["hangs", "loads", "NetworkPolicy", "saves", "is never replaced", "follower", "another service"],
-)
-def test_restarted_redis_leader_hangs_after_three_lost_pings(started, changes, pings, hangs) -> None:
-    fields = {"leader_label": "true", "reads_replication_field": True, "unhealthy_after": 25} | changes
-    leader = pod(1, ready=False, unready_since=NOW, service_ports=(6379,), **fields)
-    registry = SupervisorRegistry(client := Mock(), map)
-    client.identify.return_value = SupervisorIdentity("id1", hooks=frozenset(), process=Process(7, started, True))
-    client.ping_redis.side_effect = pings
-    for seconds in (1, 20, 22, 24):
-        registry.identify_new([leader], NOW + seconds)
-    assert (registry.last_known(leader.uid).hangs_at_start, client.ping_redis.call_count) == (hangs, len(pings))

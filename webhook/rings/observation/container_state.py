@@ -39,10 +39,6 @@ _HANG_TIMEOUTS = 2
 _PING_AFTER_SECONDS = 15.0
 """A PING that times out delays a round. A Redis that is alone on its node has usually been replaced by this time."""
 
-_START_TIMEOUTS = 3
-"""This many PINGs that time out show that a new Redis process hangs. While it loads, it answers after every 2 MB
-(redis/redis, src/config.c, `loading-process-events-interval-bytes`)."""
-
 _FREQUENT_CHECK_SECONDS = 2.0
 """A service that has crashed, or is not Ready, is checked this often at first, and less often later."""
 
@@ -86,8 +82,6 @@ class ContainerState:
     """The requests since the last response that were accepted, and then timed out."""
     lost_pings: int = 0
     """How often in a row its service has not responded either. Only a leader of Redis is asked."""
-    lost_start_pings: int = 0
-    """The same for a new process of Redis whose Supervisor answers."""
     returned_at: float = 0.0
     """When a Supervisor in this pod first answered after a long silence."""
     exited_at: float | None = None
@@ -113,8 +107,6 @@ class ContainerState:
         if self.identity and self.pod.config.generation not in (None, pod.config.generation):
             self.reconfiguration = Reconfiguration.begin(self.identity, now)
         self.pod = pod
-        if pod.ready:
-            self.lost_start_pings = 0
 
     @property
     def config_outcome(self) -> Outcome | None:
@@ -156,7 +148,7 @@ class ContainerState:
         if process.pid and self.pid not in (None, process.pid) and not process.has_ended_before:
             self.crashes.crashed_at = process.since  # The service has ended while its Supervisor was down.
         if process.pid not in (None, self.service_pid):
-            self.service_pid, self.service_started_at, self.lost_start_pings = process.pid, process.since, 0
+            self.service_pid, self.service_started_at = process.pid, process.since
         self.pid = process.pid or (None if process.has_ended_before and not self.crashes.in_a_row else self.pid)
 
     def record_replacement(self, now: float) -> None:
@@ -212,26 +204,10 @@ class ContainerState:
         is_redis = bool(self.min_fenced_after or pod.reads_replication_field) and len(pod.service_ports) == 1
         return is_redis and bool(pod.leader_label and self.stall) and now - since >= _PING_AFTER_SECONDS
 
-    def may_hang_at_start(self, now: float) -> bool:
-        """Return whether it leads a Redis that has not become Ready since a restart, and may be replaced for that."""
-        pod, started_at = self.pod, self.service_started_at
-        if self.identity is None or started_at is None or pod.ready or pod.unready_since is None:
-            return False
-        is_redis = pod.reads_replication_field and len(pod.service_ports) == 1
-        is_new = pod.unready_since - _PING_AFTER_SECONDS < started_at <= now - _PING_AFTER_SECONDS
-        return is_redis and is_new and bool(pod.leader_label and pod.unhealthy_after)
-
     def record_ping(self, error: ProbeError | None) -> None:
         """Store the result. If only the service is unreachable, a NetworkPolicy may be the cause."""
         is_lost = error is ProbeError.SLOW or (error is not None and self.stall is Stall.HAS_ACCEPTED)
-        if self.identity:
-            self.lost_start_pings = self.lost_start_pings + 1 if is_lost else 0
-        else:
-            self.lost_pings = self.lost_pings + 1 if is_lost else 0
-
-    @property
-    def hangs_at_start(self) -> bool:
-        return self.lost_start_pings >= _START_TIMEOUTS
+        self.lost_pings = self.lost_pings + 1 if is_lost else 0
 
     @property
     def is_service_silent(self) -> bool:

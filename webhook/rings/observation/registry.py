@@ -48,8 +48,7 @@ class SupervisorRegistry:
         due = [c for c in self._worth_probing(now, hurried=hurried) if c.identity is None and c.retry_at <= now]
         silent = [container for container in self._containers.values() if container.is_cut_off(now)]
         self._identify(due, now)
-        hung = [container for container in due if container.needs_ping(now)]
-        self._ping(hung + [container for container in self._containers.values() if container.may_hang_at_start(now)])
+        self._ping([container for container in due if container.needs_ping(now)])
         if back := [container.last_contact for container in silent if container.identity]:
             self._after_cut([container for container in silent if container.identity is None], min(back), now)
         return any(container.identity is not None for container in due)
@@ -265,7 +264,6 @@ class SupervisorRegistry:
             stall=container.stall,
             stalled_since=container.stalled_since,
             is_service_silent=container.is_service_silent,
-            hangs_at_start=container.hangs_at_start,
         )
 
     @property

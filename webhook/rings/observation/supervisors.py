@@ -41,8 +41,6 @@ class LastKnown:
     """When that began, if its pod has become unreachable since. `unreachable_since` is then the later time."""
     is_service_silent: bool = False
     """Whether its service does not respond to the controller either."""
-    hangs_at_start: bool = False
-    """Whether its Redis has restarted, and responds to nothing. One that loads its data responds."""
 
 
 @dataclass(frozen=True, slots=True)

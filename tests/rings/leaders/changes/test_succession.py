@@ -159,26 +159,22 @@ def test_redis_that_still_saves_is_not_replaced_by_a_follower_that_has_crashed_i
     [
         ([(125, 123), (115, 113)], "id3"),
         ([(125, 123), (100, 499)], None),
+        ([(104, 60), (100, 50)], None),
+        ([(104, 102), (0, 499)], None),
         ([(125, 60), (115, 50)], None),
         ([(100, 499), (100, 499)], None),
     ],
-    ids=["cannot stop", "the one with later writes still saves", "all save slowly", "all fail"],
+    ids=["cannot stop", "the later one saves", "it has just saved", "it still runs", "all save slowly", "all fail"],
 )
 def test_redis_that_cannot_restart_for_a_new_setting_is_replaced(followers, expected):
     """Each follower has the seconds since it was last Ready, and since its process has started."""
-    leader = unhealthy(1, 100, reads_replication_field=True, process=Process(7, NOW - 102, has_ended_before=True))
+    leader = unhealthy(1, 100, reads_replication_field=True, process=Process(None, NOW - 102, has_ended_before=True))
     others = [
-        replace(unhealthy(number, unready), service_started_at=NOW - started)
+        replace(unhealthy(number, unready) if unready else a_member(number), service_started_at=NOW - started)
         for number, (unready, started) in enumerate(followers, 2)
     ]
     plan = handover(replace(leader, service_started_at=NOW - 499), *others)
     assert (plan and plan[0]) == expected
-
-
-@pytest.mark.parametrize("hangs", [True, False], ids=["hangs", "loads"])
-def test_restarted_redis_is_replaced_if_it_does_not_answer(hangs):
-    leader = unhealthy(1, 61, reads_replication_field=True, process=Process(7, NOW - 63, has_ended_before=True))
-    assert (handover(replace(leader, hangs_at_start=hangs), unhealthy(2, 61)) is not None) == hangs
 
 
 def test_unhealthy_leader_is_replaced_by_a_member_that_was_not_replaced_itself() -> None:

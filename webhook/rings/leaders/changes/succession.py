@@ -138,8 +138,7 @@ def _may_be_healthy(running: RunningLeader, follower: Member) -> bool:
     """
     leader = running.member
     process = leader.supervisor.process if leader.supervisor else None
-    cannot_restart = leader.hangs_at_start or _has_restarted_alone(running, follower)
-    if process is None or not leader.pod.reads_replication_field or cannot_restart:
+    if process is None or not leader.pod.reads_replication_field or _has_restarted_alone(running, follower):
         return follower.has_been_ready
     # When the leader has loaded its data, a follower can become Ready a moment before it.
     since = max(leader.ready_until, process.since, follower.ready_since)
@@ -159,9 +158,10 @@ def _has_restarted_alone(running: RunningLeader, follower: Member) -> bool:
     if rank_of_data(running.group, running.state, follower).has_restarted:
         return False  # It has crashed, so it has saved nothing, and lacks what the others are still saving.
     # A group restarts for a new leader, or for a new setting. Each member gets a setting at another time, and only its
-    # probe shows when. A follower that has stopped long before another lacks the last writes.
-    stopped_at = min(running.member.ready_until, max(m.ready_until for m in running.followers)) - timings.READINESS
-    restarts = [running.record.led_since, *([stopped_at] if follower.ready_until > stopped_at else [])]
+    # probe shows when, in whole seconds. Only the follower that has stopped last has the last writes.
+    restarts = [running.record.led_since]
+    if all(not other.is_ready and other.ready_until <= follower.ready_until + 1 for other in running.followers):
+        restarts.append(min(running.member.ready_until, follower.ready_until) - timings.READINESS)
     return any(
         leader_started_at < began - timings.READINESS and 0 < 2 * (started_at - began) < running.group.now - began
         for began in restarts
