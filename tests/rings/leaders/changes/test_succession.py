@@ -159,7 +159,7 @@ def test_redis_that_still_saves_is_not_replaced_by_a_follower_that_has_crashed_i
     [
         ([(125, 123), (115, 113)], "id3"),
         ([(125, 123), (100, 499)], None),
-        ([(104, 60), (100, 50)], None),
+        ([(101, 60), (100, 50)], None),
         ([(104, 102), (0, 499)], None),
         ([(125, 60), (115, 50)], None),
         ([(100, 499), (100, 499)], None),
@@ -175,6 +175,13 @@ def test_redis_that_cannot_restart_for_a_new_setting_is_replaced(followers, expe
     ]
     plan = handover(replace(leader, service_started_at=NOW - 499), *others)
     assert (plan and plan[0]) == expected
+
+
+def test_redis_that_cannot_restart_for_a_new_setting_waits_for_a_later_follower_that_does_not_answer():
+    leader = unhealthy(1, 100, reads_replication_field=True, process=Process(None, NOW - 102, has_ended_before=True))
+    early = replace(unhealthy(2, 104), service_started_at=NOW - 102)
+    silent = replace(unhealthy(3, 100), supervisor=None, unreachable_since=NOW - 1)
+    assert handover(replace(leader, service_started_at=NOW - 499), early, silent) is None
 
 
 def test_unhealthy_leader_is_replaced_by_a_member_that_was_not_replaced_itself() -> None:

@@ -158,9 +158,10 @@ def _has_restarted_alone(running: RunningLeader, follower: Member) -> bool:
     if rank_of_data(running.group, running.state, follower).has_restarted:
         return False  # It has crashed, so it has saved nothing, and lacks what the others are still saving.
     # A group restarts for a new leader, or for a new setting. Each member gets a setting at another time, and only its
-    # probe shows when, in whole seconds. Only the follower that has stopped last has the last writes.
+    # probe shows when. Only the follower that has stopped last has the last writes.
     restarts = [running.record.led_since]
-    if all(not other.is_ready and other.ready_until <= follower.ready_until + 1 for other in running.followers):
+    in_sync = (m for m in running.group.staying if rules.has_the_data(running.group, running.record, m))
+    if all(m is running.member or (not m.is_ready and m.ready_until <= follower.ready_until) for m in in_sync):
         restarts.append(min(running.member.ready_until, follower.ready_until) - timings.READINESS)
     return any(
         leader_started_at < began - timings.READINESS and 0 < 2 * (started_at - began) < running.group.now - began
