@@ -42,7 +42,7 @@ def with_maintenance(workload: WorkloadOptions, flags: WorkloadOptions, existing
     usual = _unhealthy_after(workload)
     # A pipeline with --offline passes --recommended in each run, so there that flag must not start a rollout.
     is_seen = bool(existing.workload) or existing.is_new
-    adopts_time = takes_new_defaults(flags, existing) or (flags.is_recommended and is_seen)
+    adopts_time = _is_durable(workload) and (takes_new_defaults(flags, existing) or (flags.is_recommended and is_seen))
     return replace(
         workload,
         takes_new_defaults=is_wanted,
@@ -60,15 +60,15 @@ def _fenced_after(workload: WorkloadOptions) -> int | None:
 
 
 def _unhealthy_after(workload: WorkloadOptions) -> str:
-    """Return the time of the plan for a group with volumes. Another readiness command may fail for other reasons.
-
-    A handover restarts all members. If all volumes are full, they would lose what is not in the durable format.
-    """
-    setup, durable = workload.setup, workload.durable_format
-    if durable and not has_setting(workload.own_settings, durable):
-        return ""
+    """Return the time of the plan for a group with volumes. Another readiness command may fail for other reasons."""
+    setup = workload.setup
     has_usual_command = workload.ready_command in ("", setup.ready_command) and not workload.has_own_probe
     return str(setup.unhealthy_after or "") if workload.leader and workload.storage and has_usual_command else ""
+
+
+def _is_durable(workload: WorkloadOptions) -> bool:
+    """Return whether the data survives a handover, which restarts all members, even if all volumes are full."""
+    return workload.durable_format is None or has_setting(workload.own_settings, workload.durable_format)
 
 
 def maintenance_notes(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
@@ -85,6 +85,6 @@ def maintenance_notes(description: Description, workload: WorkloadOptions, exist
     if _fenced_after(workload) and not workload.fenced_after:
         effect = "shortens a failover in a large ring"
         yield f"the manifest lacks habitat.sh/{FENCED_AFTER}, which {effect}: {adopt} ({_FENCING_URL})"
-    if _unhealthy_after(workload) and not workload.unhealthy_after:
+    if _unhealthy_after(workload) and _is_durable(workload) and not workload.unhealthy_after:
         effect = "replaces a leader whose volume has failed"
         yield f"the manifest lacks habitat.sh/{UNHEALTHY_AFTER}, which {effect}: {adopt} ({_VOLUME_URL})"
