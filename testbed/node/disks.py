@@ -11,13 +11,22 @@ from pathlib import Path
 from testbed.node import machine
 from testbed.node.cgroups import CGROUPS
 
+SHORT_EXTENTS = ("-b", "1024", "-g", "1024", "-O", "^flex_bg,^resize_inode")
+"""Options of a file system whose writes have at most 1 MB. `throttled` holds back a whole write, and newer kernels
+submit 8 MB at once. The device would then store nothing for a long time, unlike a slow one."""
+
 
 @contextlib.contextmanager
 def file_system(
-    folder: Path, image: Path, size: str, machines: Sequence[Callable[..., object]] = (machine.run,)
+    folder: Path,
+    image: Path,
+    size: str,
+    machines: Sequence[Callable[..., object]] = (machine.run,),
+    *,
+    options: Sequence[str] = (),
 ) -> Iterator[None]:
     """Mount a new file system during the block. Each of `machines` runs a command where the mount is needed."""
-    machine.run("mkfs.ext4", "-q", "-E", "lazy_itable_init=0", image, size)
+    machine.run("mkfs.ext4", "-q", "-E", "lazy_itable_init=0", *options, image, size)
     device = machine.run("losetup", "--find", "--show", image).strip()
     with contextlib.ExitStack() as cleanup:
         cleanup.callback(machine.run, "losetup", "--detach", device)  # The kernel waits for the last user.

@@ -37,12 +37,12 @@ def members(empty_members: list[Member]) -> Iterator[list[Member]]:
     """Members that have not started. Each has a volume of its own, which also keeps `var`."""
     with contextlib.ExitStack() as cleanup:
         for member in empty_members:
-            for folder, image, size in (
-                (disk(member), member.folder / "image", "600M"),
-                (member.data, disk(member) / "image", "400M"),
+            for folder, image, size, options in (
+                (disk(member), member.folder / "image", "600M", ()),
+                (member.data, disk(member) / "image", "400M", disks.SHORT_EXTENTS),
             ):
                 folder.mkdir(parents=True)
-                cleanup.enter_context(disks.file_system(folder, image, size))
+                cleanup.enter_context(disks.file_system(folder, image, size, options=options))
             (member.data / "var").mkdir()
             (member.folder / "var").symlink_to("data/var")
             cleanup.callback(member.stop)
