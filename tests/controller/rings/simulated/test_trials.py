@@ -103,13 +103,10 @@ def closed_gateways_still_heal_and_fail_over(ring: Ring) -> None:
     assert ring.settle(3).healed
 
 
-def start_with_pre_stop_hook(ring: Ring, *, own_seconds: int = 0) -> None:
-    """Start a group whose leader can hand over during the injected hook, or during a sleep of its own."""
-    body = deployment(ring.namespace, ring.name, 3, ring=ring.name, topology="leader")
-    spec = body["spec"]["template"]["spec"]
-    spec["terminationGracePeriodSeconds"] = 15 + own_seconds
-    if own_seconds:
-        spec["containers"][0]["lifecycle"] = {"preStop": {"sleep": {"seconds": own_seconds}}}
+def start_with_pre_stop_hook(ring: Ring) -> None:
+    """Start a group whose injected hook sleeps so long that a leader can hand over on a busy machine, too."""
+    body = deployment(ring.namespace, ring.name, 3, ring=ring.name, topology="leader", pre_stop_sleep="30")
+    body["spec"]["template"]["spec"]["terminationGracePeriodSeconds"] = 45
     ring.rings.cluster.apply(json.dumps(body))
     assert ring.settle(3).healed
     wait_for_roles(ring)
@@ -152,7 +149,7 @@ def followers_have_their_label_before_and_after_a_switchover(ring: Ring) -> None
 
 def label_is_not_doubled_when_a_policy_refuses_to_take_it_from_the_old_leader(ring: Ring) -> None:
     """A ValidatingAdmissionPolicy answers with 422, as a failed `test` of a JSON Patch does."""
-    start_with_pre_stop_hook(ring, own_seconds=30)  # A busy controller must get to the pod before it is gone.
+    start_with_pre_stop_hook(ring)
     before, since = wait_for_labeled_leader(ring), resource_version(ring.rings, ring.namespace)
     kubectl, api = ring.rings.cluster.kubectl, "admissionregistration.k8s.io/v1"
     rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["UPDATE"], "resources": ["pods"]}
