@@ -53,6 +53,12 @@ HAZARDS = {
     "a single Redis without one": (STANDALONE, {"spec": {}}, "NoDataVolume", "redis.default"),
     "nor an etcd": (STANDALONE | {"service": "etcd", "package": "core/etcd"}, {"spec": {}}, "NoDataVolume", "etcd"),
     "only snapshots": ({}, {"summary": SNAPSHOTS}, "NoAppendOnlyFile", "that setting alone erases it"),
+    "snapshots and a handover": (
+        {"leader_unhealthy_after": "25"},
+        {"summary": SNAPSHOTS},
+        "NoAppendOnlyFile",
+        "if all volumes are full",
+    ),
     "no known shell": ({"ready_port": "80"}, {}, "NoRestartScript", "set command: [/init.sh]"),
     "shared /dev/shm": ({}, {"spec": CLAIM | {"hostIPC": True}}, "NoRestartScript", "medium: Memory at /dev/shm"),
     "a guess": ({"checks_replication": None}, COMMAND, "ReplicationNotDeclared", "only assumed"),
@@ -97,7 +103,7 @@ CURES = [
     ("no volume", {"data_volume": "data"}, {"spec": CLAIM}),
     ("a single Redis without one", {"stateless": "true"}, {}),
     ("nor an etcd", {"data_volume": "data"}, {"spec": CLAIM}),
-    ("only snapshots", {}, {"summary": FENCED}),
+    *((hazard, {}, {"summary": FENCED}) for hazard in ("only snapshots", "snapshots and a handover")),
     ("no known shell", {}, {"command": ["/init.sh"]}),
     ("shared /dev/shm", {}, {"spec": OWN_MEMORY, "volumeMounts": [{"name": "shm", "mountPath": "/dev/shm"}]}),
     *(

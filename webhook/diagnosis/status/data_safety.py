@@ -16,6 +16,7 @@ from webhook.common.findings.ring_codes import RingCode
 from webhook.common.names.keys import PREFIX
 from webhook.common.text import join_names
 from webhook.diagnosis.status.safeguards import Safeguards
+from webhook.inject.membership import UNHEALTHY_AFTER_LABEL
 from webhook.inject.pod_data import has_database_name
 from webhook.rings.core.pods import RingPod, full_name
 from webhook.rings.gossip.reported import SUITABILITY_HOOK
@@ -78,10 +79,12 @@ def _check_volume(group: DataGroup, pod: RingPod, guards: Safeguards) -> Iterato
         yield RingCode.NO_DATA_VOLUME, f"no persistent volume keeps the data of {group.name}", ""
 
 
-def _check_format(group: DataGroup, _pod: RingPod, guards: Safeguards) -> Iterator[_Hazard]:
+def _check_format(group: DataGroup, pod: RingPod, guards: Safeguards) -> Iterator[_Hazard]:
     durable = guards.protection.plan.durable_format
     if durable and guards.protection.data.is_persistent and group.summary and group.summary.lacks_append_only_file:
         message = f"{group.name} runs without {durable.path}, so a power failure loses {durable.loss}"
+        if pod.unhealthy_after is not None:
+            message += f". So does the handover that {UNHEALTHY_AFTER_LABEL} starts if all volumes are full"
         yield RingCode.NO_APPEND_ONLY_FILE, message, ""
 
 
