@@ -34,11 +34,11 @@ POSTGRESQL = {"service": "postgresql15", "package": "core/postgresql15"}
 OUR_HOOKS = {"args": ["--config-from", "/hooks"], "image": "core/postgresql15:15.6"}
 
 
-def notes(options=None, *, spec=CLAIM, record=IN_SYNC, summary=FENCED, **container) -> dict[str, str]:
-    """Return the message and the advice of each note about three pods. An option that is None is left out."""
+def notes(options=None, *, spec=CLAIM, record=IN_SYNC, summary=FENCED, count=3, **container) -> dict[str, str]:
+    """Return the message and the advice of each note about a group. An option that is None is left out."""
     chosen = {name: value for name, value in (SAFE | (options or {})).items() if value is not None}
     pods, safeguards = [], {}
-    for number in range(3):
+    for number in range(count):
         bare = a_pod(with_redis(**chosen), spec=spec, **container)
         bare["metadata"] |= {"name": f"db-{number}", "namespace": "shop"}
         raw = stored(patched(bare))
@@ -53,12 +53,6 @@ HAZARDS = {
     "a single Redis without one": (STANDALONE, {"spec": {}}, "NoDataVolume", "redis.default"),
     "nor an etcd": (STANDALONE | {"service": "etcd", "package": "core/etcd"}, {"spec": {}}, "NoDataVolume", "etcd"),
     "only snapshots": ({}, {"summary": SNAPSHOTS}, "NoAppendOnlyFile", "that setting alone erases it"),
-    "snapshots and a handover": (
-        {"leader_unhealthy_after": "25"},
-        {"summary": SNAPSHOTS},
-        "NoAppendOnlyFile",
-        "if all volumes are full",
-    ),
     "no known shell": ({"ready_port": "80"}, {}, "NoRestartScript", "set command: [/init.sh]"),
     "shared /dev/shm": ({}, {"spec": CLAIM | {"hostIPC": True}}, "NoRestartScript", "medium: Memory at /dev/shm"),
     "a guess": ({"checks_replication": None}, COMMAND, "ReplicationNotDeclared", "only assumed"),
@@ -103,7 +97,7 @@ CURES = [
     ("no volume", {"data_volume": "data"}, {"spec": CLAIM}),
     ("a single Redis without one", {"stateless": "true"}, {}),
     ("nor an etcd", {"data_volume": "data"}, {"spec": CLAIM}),
-    *((hazard, {}, {"summary": FENCED}) for hazard in ("only snapshots", "snapshots and a handover")),
+    ("only snapshots", {}, {"summary": FENCED}),
     ("no known shell", {}, {"command": ["/init.sh"]}),
     ("shared /dev/shm", {}, {"spec": OWN_MEMORY, "volumeMounts": [{"name": "shm", "mountPath": "/dev/shm"}]}),
     *(
@@ -134,6 +128,22 @@ def test_each_hazard_has_a_cure():
 @pytest.mark.parametrize(("options", "fields"), QUIET.values(), ids=QUIET)
 def test_group_that_meets_the_conditions_has_no_note(options, fields):
     assert notes(options, **fields) == {}
+
+
+@pytest.mark.parametrize(
+    ("options", "count", "is_named"),
+    [
+        ({}, 3, True),
+        ({}, 1, False),
+        ({"leader_unhealthy_after": None}, 3, False),
+        ({"topology": None, "checks_replication": None}, 3, False),
+        ({"leader_appointment": "none"}, 3, False),
+    ],
+    ids=["group", "one pod", "no annotation", "no leader", "no appointment"],
+)
+def test_note_on_snapshots_names_a_handover_only_if_one_can_happen(options, count, is_named):
+    found = notes({"leader_unhealthy_after": "25"} | options, summary=SNAPSHOTS, count=count)
+    assert ("If all volumes are full" in found["NoAppendOnlyFile"]) == is_named
 
 
 def test_liveness_probe_of_an_earlier_release_is_noted_only_in_a_pod_with_data(monkeypatch):

@@ -126,3 +126,19 @@ def test_running_redis_with_only_snapshots_is_not_advised_to_replace_its_leader_
     assert UNHEALTHY not in new(*REDIS, "--recommended").annotations
     running.annotations[UNHEALTHY] = "90"
     assert new(*REDIS).annotations[UNHEALTHY] == "90"
+
+
+def test_redis_that_gives_up_its_append_only_file_is_warned_about_the_handover(new, api):
+    line = *REDIS, '--config=appendonly = "no"'
+    assert UNHEALTHY not in new(*line).notes
+    new(*REDIS).apply(api)
+    again = new(*line)
+    assert (again.annotations[UNHEALTHY], f"a handover by {UNHEALTHY}" in again.notes) == ("25", True)
+
+
+def test_running_redis_whose_secret_is_unreadable_does_not_start_to_replace_its_leader(new, api):
+    line = *REDIS, "--secret=mine"
+    del new(*line).apply(api).annotations[UNHEALTHY]
+    api["secrets/mine"] = 403
+    assert f"lacks {UNHEALTHY}" not in new(*line).notes
+    assert UNHEALTHY not in new(*line, "--recommended").annotations

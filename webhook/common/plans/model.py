@@ -46,6 +46,13 @@ class DurableFormat(Setting, frozen=True, kw_only=True):
         """Return whether a configuration has the setting at its top level, and gives it another value."""
         return str(configuration.get(self.path, self.value)).lower() != str(self.value).lower()
 
+    def risk(self, *, replaces_unhealthy_leader: bool) -> str:
+        """Return the clause that says what a service risks without the setting. A handover restarts all members."""
+        clause = f"a power failure loses {self.loss}"
+        if replaces_unhealthy_leader:
+            clause += ". If all volumes are full, a handover by habitat.sh/leader-unhealthy-after loses them, too"
+        return clause
+
 
 class FencingSettings(_Table, frozen=True, kw_only=True):
     """The names of the settings with which a leader refuses writes."""

@@ -16,7 +16,6 @@ from webhook.common.findings.ring_codes import RingCode
 from webhook.common.names.keys import PREFIX
 from webhook.common.text import join_names
 from webhook.diagnosis.status.safeguards import Safeguards
-from webhook.inject.membership import UNHEALTHY_AFTER_LABEL
 from webhook.inject.pod_data import has_database_name
 from webhook.rings.core.pods import RingPod, full_name
 from webhook.rings.gossip.reported import SUITABILITY_HOOK
@@ -39,6 +38,11 @@ class DataGroup:
     pods: Sequence[RingPod]
     record: Record
     summary: GroupSummary | None
+
+    @property
+    def is_appointed(self) -> bool:
+        """Whether the controller would choose its leader."""
+        return all(pod.controller_picks_leader and pod.ring for pod in self.pods)
 
 
 _Hazard = tuple[RingCode, str, str]
@@ -82,10 +86,9 @@ def _check_volume(group: DataGroup, pod: RingPod, guards: Safeguards) -> Iterato
 def _check_format(group: DataGroup, pod: RingPod, guards: Safeguards) -> Iterator[_Hazard]:
     durable = guards.protection.plan.durable_format
     if durable and guards.protection.data.is_persistent and group.summary and group.summary.lacks_append_only_file:
-        message = f"{group.name} runs without {durable.path}, so a power failure loses {durable.loss}"
-        if pod.unhealthy_after is not None:
-            message += f". So does the handover that {UNHEALTHY_AFTER_LABEL} starts if all volumes are full"
-        yield RingCode.NO_APPEND_ONLY_FILE, message, ""
+        has_successor = guards.protection.elects_leader and len(group.pods) > 1 and group.is_appointed
+        risk = durable.risk(replaces_unhealthy_leader=has_successor and pod.unhealthy_after is not None)
+        yield RingCode.NO_APPEND_ONLY_FILE, f"{group.name} runs without {durable.path}, so {risk}", ""
 
 
 def _check_liveness_probe(group: DataGroup, pod: RingPod, guards: Safeguards) -> Iterator[_Hazard]:
@@ -134,8 +137,7 @@ def _survives_rollout(group: DataGroup, guards: Safeguards) -> bool:
     if guards.may_bypass_volume or guards.clustering.defect:
         return False
     if protection.elects_leader and len(group.pods) > 1:
-        is_appointed = all(pod.controller_picks_leader and pod.ring for pod in group.pods)
-        return is_appointed and protection.replication() is ReplicationCheck.CHECKED
+        return group.is_appointed and protection.replication() is ReplicationCheck.CHECKED
     return protection.data.is_persistent and not guards.clustering.lost_folder
 
 

@@ -42,7 +42,8 @@ def with_maintenance(workload: WorkloadOptions, flags: WorkloadOptions, existing
     usual = _unhealthy_after(workload)
     # A pipeline with --offline passes --recommended in each run, so there that flag must not start a rollout.
     is_seen = bool(existing.workload) or existing.is_new
-    adopts_time = _is_durable(workload) and (takes_new_defaults(flags, existing) or (flags.is_recommended and is_seen))
+    wants_time = takes_new_defaults(flags, existing) or (flags.is_recommended and is_seen)
+    adopts_time = wants_time and _is_durable(workload, existing)
     return replace(
         workload,
         takes_new_defaults=is_wanted,
@@ -66,9 +67,10 @@ def _unhealthy_after(workload: WorkloadOptions) -> str:
     return str(setup.unhealthy_after or "") if workload.leader and workload.storage and has_usual_command else ""
 
 
-def _is_durable(workload: WorkloadOptions) -> bool:
+def _is_durable(workload: WorkloadOptions, existing: Existing) -> bool:
     """Return whether the data survives a handover, which restarts all members, even if all volumes are full."""
-    return workload.durable_format is None or has_setting(workload.own_settings, workload.durable_format)
+    durable, is_in_doubt = workload.durable_format, bool(existing.workload) and workload.has_unknown_settings
+    return durable is None or (has_setting(workload.own_settings, durable) and not is_in_doubt)
 
 
 def maintenance_notes(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
@@ -85,6 +87,6 @@ def maintenance_notes(description: Description, workload: WorkloadOptions, exist
     if _fenced_after(workload) and not workload.fenced_after:
         effect = "shortens a failover in a large ring"
         yield f"the manifest lacks habitat.sh/{FENCED_AFTER}, which {effect}: {adopt} ({_FENCING_URL})"
-    if _unhealthy_after(workload) and _is_durable(workload) and not workload.unhealthy_after:
+    if _unhealthy_after(workload) and _is_durable(workload, existing) and not workload.unhealthy_after:
         effect = "replaces a leader whose volume has failed"
         yield f"the manifest lacks habitat.sh/{UNHEALTHY_AFTER}, which {effect}: {adopt} ({_VOLUME_URL})"

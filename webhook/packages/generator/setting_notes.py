@@ -51,7 +51,8 @@ def durability_notes(workload: WorkloadOptions, existing: Existing) -> Iterator[
         flag = config_flag(durable.path, durable.value)
         step = f"Add {flag} if the group is new, or has had it. Otherwise convert" if existing.doubt else "Convert"
         condition = f"unless {USER_TOML} sets" if workload.has_unknown_settings else "without"
-        yield f"{condition} {durable.path}, a power failure loses {durable.loss}. {step} the data first: {link}"
+        risk = durable.risk(replaces_unhealthy_leader=bool(workload.unhealthy_after) and workload.replicas != 1)
+        yield f"{condition} {durable.path}, {risk}. {step} the data first: {link}"
     elif existing.doubt:
         yield f"a group that has run without {durable.path} loses its data with this manifest. Convert it first: {link}"
 
