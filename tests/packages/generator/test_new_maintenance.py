@@ -128,17 +128,32 @@ def test_running_redis_with_only_snapshots_is_not_advised_to_replace_its_leader_
     assert new(*REDIS).annotations[UNHEALTHY] == "90"
 
 
-def test_redis_that_gives_up_its_append_only_file_is_warned_about_the_handover(new, api):
-    line = *REDIS, '--config=appendonly = "no"'
-    assert UNHEALTHY not in new(*line).notes
-    new(*REDIS).apply(api)
-    again = new(*line)
-    assert (again.annotations[UNHEALTHY], f"a handover by {UNHEALTHY}" in again.notes) == ("25", True)
+@pytest.mark.parametrize(
+    ("options", "edits", "is_warned"),
+    [
+        ((), {}, True),
+        (("--ready-command=true",), {UNHEALTHY: "25"}, True),
+        (("--ready-command=true",), {}, False),
+        (("--replicas=1",), {}, False),
+        ((), {"habitat.sh/leader-appointment": "none"}, False),
+    ],
+    ids=["usual", "own command and time", "no time", "one pod", "no appointment"],
+)
+def test_redis_that_gives_up_its_append_only_file_is_warned_if_it_can_hand_over(options, edits, is_warned, new, api):
+    running = new(*REDIS, *options).apply(api)
+    running.annotations.update(edits)
+    again = new(*REDIS, *options, '--config=appendonly = "no"')
+    assert again.annotations.get(UNHEALTHY) == running.annotations.get(UNHEALTHY)
+    assert (f"a handover by {UNHEALTHY}" in again.notes) == is_warned
 
 
-def test_running_redis_whose_secret_is_unreadable_does_not_start_to_replace_its_leader(new, api):
+def test_running_redis_whose_secret_is_unreadable_replaces_its_leader_only_after_an_edit(new, api):
     line = *REDIS, "--secret=mine"
-    del new(*line).apply(api).annotations[UNHEALTHY]
+    running = new(*line).apply(api)
+    del running.annotations[UNHEALTHY]
     api["secrets/mine"] = 403
-    assert f"lacks {UNHEALTHY}" not in new(*line).notes
-    assert UNHEALTHY not in new(*line, "--recommended").annotations
+    again = new(*line, "--recommended")
+    assert (UNHEALTHY in again.annotations, 'set that annotation to "25"' in again.notes) == (False, True)
+    running.annotations[UNHEALTHY] = "25"
+    again = new(*line)
+    assert (again.annotations[UNHEALTHY], f"lacks {UNHEALTHY}" in again.notes) == ("25", False)

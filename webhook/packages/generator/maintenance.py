@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from webhook.common.findings.links import DOCS_URL
+from webhook.common.names.keys import USER_TOML
 from webhook.common.objects.raw import mapping
 from webhook.common.plans import self_fencing
 from webhook.packages.generator.existing import Existing, StoredObject
@@ -73,6 +74,13 @@ def _is_durable(workload: WorkloadOptions, existing: Existing) -> bool:
     return durable is None or (has_setting(workload.own_settings, durable) and not is_in_doubt)
 
 
+def replaces_unhealthy_leader(workload: WorkloadOptions, existing: Existing) -> bool:
+    """Return whether a leader that is not Ready hands over. The manifest keeps annotations that the user has added."""
+    has_time = bool(workload.unhealthy_after or existing.workload.option(UNHEALTHY_AFTER))
+    is_appointed = workload.leader and existing.workload.option("leader-appointment") != "none"
+    return has_time and is_appointed and workload.replicas != 1
+
+
 def maintenance_notes(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
     """Name the writes that the plan does not fence, and the annotations that a running group lacks."""
     fencing = workload.plan.self_fencing
@@ -87,6 +95,10 @@ def maintenance_notes(description: Description, workload: WorkloadOptions, exist
     if _fenced_after(workload) and not workload.fenced_after:
         effect = "shortens a failover in a large ring"
         yield f"the manifest lacks habitat.sh/{FENCED_AFTER}, which {effect}: {adopt} ({_FENCING_URL})"
-    if _unhealthy_after(workload) and _is_durable(workload, existing) and not workload.unhealthy_after:
-        effect = "replaces a leader whose volume has failed"
-        yield f"the manifest lacks habitat.sh/{UNHEALTHY_AFTER}, which {effect}: {adopt} ({_VOLUME_URL})"
+    if (seconds := _unhealthy_after(workload)) and not workload.unhealthy_after:
+        lacks = f"the manifest lacks habitat.sh/{UNHEALTHY_AFTER}, which replaces a leader whose volume has failed"
+        if _is_durable(workload, existing):
+            yield f"{lacks}: {adopt} ({_VOLUME_URL})"
+        elif workload.durable_format and workload.has_unknown_settings:
+            step = f'if the group runs with {workload.durable_format.path}, set that annotation to "{seconds}" yourself'
+            yield f"{lacks}. {USER_TOML} could not be read, so {step} ({_VOLUME_URL})"

@@ -9,6 +9,7 @@ from webhook.common.names.keys import USER_TOML
 from webhook.common.text import closest_match, list_names
 from webhook.inject.annotations.binds import EXPORTS_TABLE, service_binds
 from webhook.packages.generator.existing import Existing
+from webhook.packages.generator.maintenance import replaces_unhealthy_leader
 from webhook.packages.generator.model import WorkloadOptions
 from webhook.packages.generator.setting_paths import (
     SettingPath,
@@ -51,7 +52,7 @@ def durability_notes(workload: WorkloadOptions, existing: Existing) -> Iterator[
         flag = config_flag(durable.path, durable.value)
         step = f"Add {flag} if the group is new, or has had it. Otherwise convert" if existing.doubt else "Convert"
         condition = f"unless {USER_TOML} sets" if workload.has_unknown_settings else "without"
-        risk = durable.risk(replaces_unhealthy_leader=bool(workload.unhealthy_after) and workload.replicas != 1)
+        risk = durable.risk(replaces_unhealthy_leader=replaces_unhealthy_leader(workload, existing))
         yield f"{condition} {durable.path}, {risk}. {step} the data first: {link}"
     elif existing.doubt:
         yield f"a group that has run without {durable.path} loses its data with this manifest. Convert it first: {link}"
