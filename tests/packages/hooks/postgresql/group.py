@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import contextlib
+import re
 import signal
+import subprocess
 
 from tests.packages.hooks.postgresql.member import Member
 
@@ -28,6 +30,13 @@ def elect(leader: Member, *followers: Member) -> None:
 
 def insert(member: Member, name: str, before: str = "") -> None:
     assert member.sql(f"{before}INSERT INTO rows VALUES ('{name}')") == ""
+
+
+def assert_no_commit(former_leader: Member) -> None:
+    """Assert that a write waits, or fails because the hook has seen the new history and restarts the server."""
+    with contextlib.suppress(subprocess.TimeoutExpired):
+        output = former_leader.sql("INSERT INTO rows VALUES ('never acknowledged')", timeout=2)
+        assert re.search("read-only transaction|connection to server (was lost|.* failed)", output), output
 
 
 def assert_rows(members: list[Member], rows: str) -> None:

@@ -14,6 +14,7 @@ from tests.packages.hooks.postgresql.group import (
     ROWS,
     SENDER,
     UNCONFIRMED,
+    assert_no_commit,
     assert_rows,
     base_backups,
     discard_log,
@@ -137,8 +138,7 @@ def test_followers_report_a_frozen_leader_and_fence_it_while_the_ring_takes_it_f
     insert(b, "second")
 
     a.send(signal.SIGCONT, a.folder)
-    with pytest.raises(subprocess.TimeoutExpired):
-        a.sql("INSERT INTO rows VALUES ('never acknowledged')", timeout=2)
+    assert_no_commit(a)
     elect(b, a, c)
     assert_rows(postgresql, "first second")
 
@@ -207,8 +207,7 @@ def test_former_leader_gets_no_confirmation_from_a_blocked_follower(postgresql: 
     for member in (b, c):
         member.tell(b, [b, c])
     b.wait_for_result("SELECT pg_is_in_recovery()", "f")
-    with pytest.raises(subprocess.TimeoutExpired):
-        a.sql("INSERT INTO rows VALUES ('never acknowledged')", timeout=2)
+    assert_no_commit(a)
     elect(b, a, c)
     assert_rows(postgresql, "first second")
     assert not a.kept_copies
