@@ -13,6 +13,7 @@ import contextlib
 import gc
 import os
 import signal
+import threading
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -127,6 +128,20 @@ def _no_system_cas(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPat
     """Keep each HTTP client from parsing all CAs of the system, which takes longer than most tests."""
     if not _may_download(request.node):
         monkeypatch.setenv("SSL_CERT_FILE", os.devnull)
+
+
+@pytest.fixture(autouse=True, scope="session")
+def _no_informer_is_left() -> Iterator[None]:
+    """Fail if a test has not stopped an informer, which would retry and log during all later tests.
+
+    Formatting a traceback calls `ast.parse`, and Python 3.11.2 fails if two threads do that at once (CPython's
+    gh-106905).
+    """
+    yield
+    threads = [thread for thread in threading.enumerate() if thread.name.startswith("list-")]
+    for thread in threads:
+        thread.join(30)
+    assert [thread.name for thread in threads if thread.is_alive()] == [], "stop each informer that a test starts"
 
 
 @pytest.fixture(scope="session")

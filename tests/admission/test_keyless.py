@@ -7,13 +7,14 @@ from typing import cast
 
 from webhook.admission.keyless import MAX_WAIT_SECONDS, KeylessRings
 from webhook.common.kube.client import Client
+from webhook.common.kube.informer import Informer
 from webhook.common.runtime.log import Log
 
 
-def test_server_waits_for_the_list_for_a_minute_at_most() -> None:
+def test_server_waits_for_the_list_for_a_minute_at_most(monkeypatch):
+    monkeypatch.setattr(Informer, "start", lambda _: None)  # The list never arrives.
     now, log = 1000.0, io.BytesIO()
     rings = KeylessRings(cast("Client", None), "habitat-webhook", "keyless", Log("info", log), clock=lambda: now)
-    rings._informer._run = lambda: None  # type: ignore[method-assign]  # The list never arrives.
     rings.start()
     assert "the ConfigMap habitat-webhook/keyless" in (rings.not_ready_reason() or "")
     now += MAX_WAIT_SECONDS

@@ -104,7 +104,7 @@ def closed_gateways_still_heal_and_fail_over(ring: Ring) -> None:
 
 
 def start_with_pre_stop_hook(ring: Ring) -> None:
-    """Start a group whose injected hook sleeps so long that a leader can hand over on a busy machine, too."""
+    """Start a group whose injected hook sleeps long enough for a handover, also on a busy machine."""
     body = deployment(ring.namespace, ring.name, 3, ring=ring.name, topology="leader", pre_stop_sleep="30")
     body["spec"]["template"]["spec"]["terminationGracePeriodSeconds"] = 45
     ring.rings.cluster.apply(json.dumps(body))
