@@ -147,13 +147,29 @@ def test_redis_that_gives_up_its_append_only_file_is_warned_if_it_can_hand_over(
     assert (f"a handover by {UNHEALTHY}" in again.notes) == is_warned
 
 
+@pytest.mark.parametrize("secret", [(), ("--secret=mine",)], ids=["known settings", "unreadable settings"])
+@pytest.mark.parametrize(
+    ("options", "edits"),
+    [(("--replicas=1",), {}), ((), {"habitat.sh/leader-appointment": "none"})],
+    ids=["one pod", "no appointment"],
+)
+def test_running_redis_that_cannot_hand_over_is_not_advised_to_restart_for_that(options, edits, secret, new, api):
+    line = *REDIS, *options, *secret
+    running = new(*line).apply(api)
+    del running.annotations[UNHEALTHY]
+    running.annotations.update(edits)
+    api["secrets/mine"] = 403
+    assert f"lacks {UNHEALTHY}" not in new(*line).notes
+
+
 def test_running_redis_whose_secret_is_unreadable_replaces_its_leader_only_after_an_edit(new, api):
     line = *REDIS, "--secret=mine"
     running = new(*line).apply(api)
     del running.annotations[UNHEALTHY]
     api["secrets/mine"] = 403
     again = new(*line, "--recommended")
-    assert (UNHEALTHY in again.annotations, 'set that annotation to "25"' in again.notes) == (False, True)
+    step = 'if appendonly is on and stays on, set that annotation to "25" yourself, which starts a rollout'
+    assert (UNHEALTHY in again.annotations, step in again.notes) == (False, True)
     running.annotations[UNHEALTHY] = "25"
     again = new(*line)
     assert (again.annotations[UNHEALTHY], f"lacks {UNHEALTHY}" in again.notes) == ("25", False)

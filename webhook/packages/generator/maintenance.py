@@ -74,11 +74,15 @@ def _is_durable(workload: WorkloadOptions, existing: Existing) -> bool:
     return durable is None or (has_setting(workload.own_settings, durable) and not is_in_doubt)
 
 
+def _can_hand_over(workload: WorkloadOptions, existing: Existing) -> bool:
+    is_appointed = workload.leader and existing.workload.option("leader-appointment") != "none"
+    return is_appointed and workload.replicas != 1
+
+
 def replaces_unhealthy_leader(workload: WorkloadOptions, existing: Existing) -> bool:
     """Return whether a leader that is not Ready hands over. The manifest keeps annotations that the user has added."""
     has_time = bool(workload.unhealthy_after or existing.workload.option(UNHEALTHY_AFTER))
-    is_appointed = workload.leader and existing.workload.option("leader-appointment") != "none"
-    return has_time and is_appointed and workload.replicas != 1
+    return has_time and _can_hand_over(workload, existing)
 
 
 def maintenance_notes(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
@@ -95,10 +99,12 @@ def maintenance_notes(description: Description, workload: WorkloadOptions, exist
     if _fenced_after(workload) and not workload.fenced_after:
         effect = "shortens a failover in a large ring"
         yield f"the manifest lacks habitat.sh/{FENCED_AFTER}, which {effect}: {adopt} ({_FENCING_URL})"
-    if (seconds := _unhealthy_after(workload)) and not workload.unhealthy_after:
+    if (seconds := _unhealthy_after(workload)) and not workload.unhealthy_after and _can_hand_over(workload, existing):
         lacks = f"the manifest lacks habitat.sh/{UNHEALTHY_AFTER}, which replaces a leader whose volume has failed"
         if _is_durable(workload, existing):
             yield f"{lacks}: {adopt} ({_VOLUME_URL})"
         elif workload.durable_format and workload.has_unknown_settings:
-            step = f'if the group runs with {workload.durable_format.path}, set that annotation to "{seconds}" yourself'
-            yield f"{lacks}. {USER_TOML} could not be read, so {step} ({_VOLUME_URL})"
+            yield (
+                f"{lacks}. {USER_TOML} is empty or unreadable, so if {workload.durable_format.path} is on and stays "
+                f'on, set that annotation to "{seconds}" yourself, which starts a rollout ({_VOLUME_URL})'
+            )
