@@ -1,12 +1,13 @@
 # Run `make` to list the targets. You need make and Python (see README.md). Everything else is installed into .venv, or,
 # for the control plane, into the user's cache folder.
 #
-#   make PYTHON=python3.12 test     another interpreter
+#   make test PYTHON=PATH           a Python that is not on the PATH
 #   make run ONCE=1                 the story in the terminal, and no page
 #   make test-cluster KUBERNETES=1.30    another release; testbed/controlplane/README.md lists them
 #   make cluster KUBECONFIG=FILE ADDRESS=IP    an existing cluster; IP is where its API server reaches this machine
 
-PYTHON ?= python3
+# The Python of .python-version. Only the targets that install packages search for it.
+CREATE_VENV = python=$$(.ci/python) && "$$python" .ci/venv
 VENV ?= .venv
 BIN := $(VENV)/bin
 # Many tests wait for a server to start or to stop.
@@ -36,10 +37,10 @@ help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(firstword $(MAKEFILE_LIST))
 
 venv:
-	@$(PYTHON) .ci/venv $(VENV)
+	@$(CREATE_VENV) $(VENV)
 
 run: ## see pods being injected, and then change and break them, on a page; until Ctrl-C (ONCE=1: in the terminal)
-	@$(PYTHON) .ci/venv $(VENV)-run --playground
+	@$(CREATE_VENV) $(VENV)-run --playground
 	@$(VENV)-run/bin/python -m testbed.demo $(if $(filter-out 0,$(ONCE)),--once)
 
 # An exported KUBECONFIG is ignored: `make cluster` uses an existing cluster only if the command line names it.

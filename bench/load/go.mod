@@ -1,3 +1,3 @@
 module habitat-webhook.test/bench/load
 
-go 1.24.0
+go 1.27

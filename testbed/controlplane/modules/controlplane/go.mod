@@ -1,6 +1,6 @@
 module habitat-webhook.test/controlplane
 
-go 1.26.8
+go 1.27
 
 replace k8s.io/api => k8s.io/api v0.37.3
 

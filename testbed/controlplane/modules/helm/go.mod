@@ -1,6 +1,6 @@
 module habitat-webhook.test/helm
 
-go 1.26.8
+go 1.27
 
 tool helm.sh/helm/v4/cmd/helm
 

@@ -1,6 +1,6 @@
 module habitat-webhook.test/promtool
 
-go 1.26.8
+go 1.27
 
 tool github.com/prometheus/prometheus/cmd/promtool
 
