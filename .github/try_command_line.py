@@ -3,8 +3,6 @@
 Start this script with the Python of the installation. It exits with status 1 if a command has failed.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """Run the selected parts of the benchmark, and print the results: `python -m bench`."""
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import json

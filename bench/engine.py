@@ -1,7 +1,5 @@
 """Part (a): measure the engine's microseconds per pod, beside `jsonpatch.make_patch` for the same change."""
 
-from __future__ import annotations
-
 import gc
 import time
 from collections.abc import Callable, Iterable

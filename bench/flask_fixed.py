@@ -1,7 +1,5 @@
 """A reference server: the least that Flask on gunicorn can do. It decodes a review and returns a fixed patch."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 
 import orjson

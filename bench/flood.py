@@ -1,7 +1,5 @@
 """Flood ports with connections that never finish a request, as any pod can."""
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 import multiprocessing

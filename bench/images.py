@@ -4,8 +4,6 @@ The packages consist of the programs, libraries, and documents of this machine. 
 gzip layers. buildah cannot read .hart files, so `xz` and `tar` unpack them first, which is measured separately.
 """
 
-from __future__ import annotations
-
 import argparse
 import io
 import lzma

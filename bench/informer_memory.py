@@ -1,7 +1,5 @@
 """Compare the memory of our informer with that of `kubernetes`: `python -m bench.informer_memory [PODS]`."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

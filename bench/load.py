@@ -1,7 +1,5 @@
 """Drive the load generator, which is the Go program in bench/load."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import tempfile

@@ -1,7 +1,5 @@
 """Describe the machine and the software, for the header of a report."""
 
-from __future__ import annotations
-
 import os
 import platform
 from collections.abc import Sequence

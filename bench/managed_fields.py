@@ -1,7 +1,5 @@
 """Build metadata.managedFields as the API server does: a tree of the fields that a manager owns (KEP-555)."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Part (d): measure the memory of a server at startup, and after many reviews."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import asdict

@@ -1,7 +1,5 @@
 """Part (b): measure CPU time, throughput and latency of `/mutate` over TLS keep-alive, for each server in turn."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path

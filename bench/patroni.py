@@ -3,8 +3,6 @@
 It takes the options of `python -m testbed.services`. Patroni comes from PyPI, and has its default timings.
 """
 
-from __future__ import annotations
-
 import functools
 import json
 import statistics

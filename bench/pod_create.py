@@ -5,8 +5,6 @@ sideEffects are None) and validation, but nothing is stored. So etcd's disk does
 no controller or scheduler runs beside the measurement, and nothing is left to clean up.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import urllib.parse

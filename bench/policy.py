@@ -1,7 +1,5 @@
 """Part (e): measure loading a cluster-wide policy, and deciding by it with a warm and a cold cache."""
 
-from __future__ import annotations
-
 import gc
 import time
 import tracemalloc

@@ -1,7 +1,5 @@
 """Read the CPU time and the memory of a process and all of its descendants. This works only on Linux."""
 
-from __future__ import annotations
-
 import time
 from dataclasses import dataclass
 from pathlib import Path
@@ -43,7 +41,7 @@ def process_tree(pid: int) -> frozenset[int]:
 def _parent(entry: Path) -> int | None:
     try:
         stat = (entry / "stat").read_text()
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return None  # The process ended while /proc was being read.
     return int(stat.rpartition(")")[2].split()[1])
 

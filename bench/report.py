@@ -1,7 +1,5 @@
 """Format the results of a run as a table or as JSON."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from textwrap import wrap

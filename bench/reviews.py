@@ -6,8 +6,6 @@ priority). Each body is padded to its exact size with environment variables, whi
 size has variants that differ in names and values, so that no server can respond from a cache.
 """
 
-from __future__ import annotations
-
 import bisect
 import json
 from collections.abc import Mapping

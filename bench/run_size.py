@@ -1,7 +1,5 @@
 """Define how much is measured: enough for stable medians, and well under ten minutes on two cores."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 

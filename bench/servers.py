@@ -1,7 +1,5 @@
 """Start the servers that are measured: the bare Go handler, plain Flask, and ours. Others can be given by URL."""
 
-from __future__ import annotations
-
 import contextlib
 import http.client
 import json
@@ -250,7 +248,7 @@ def responds_with_patch(server: Server, review: Review) -> bool:
     try:
         response = json.loads(body)["response"]
         admitted = reply.status == 200 and response["uid"] == uid and response["allowed"]
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         admitted = False
     if not admitted:
         raise BenchError(

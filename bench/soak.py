@@ -9,8 +9,6 @@ The exit code is 1 if an ordinary review fails or takes longer than the API serv
 or if the kernel has killed the server.
 """
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import http.client

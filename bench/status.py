@@ -1,7 +1,5 @@
 """Time `habitat-webhook status` beside an earlier commit, on a real API server with many pods that do not run."""
 
-from __future__ import annotations
-
 import argparse
 import os
 import statistics

@@ -1,7 +1,5 @@
 """Summarize repeated measurements by their median and their spread."""
 
-from __future__ import annotations
-
 import math
 import statistics
 from collections.abc import Sequence

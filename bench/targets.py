@@ -1,7 +1,5 @@
 """Define the targets that bench/README.md#targets lists."""
 
-from __future__ import annotations
-
 CPU_TIMES_OTHER = 1.0
 """CPU time of a review at CONNECTIONS connections, as a multiple of that of another injector, such as vault-k8s."""
 

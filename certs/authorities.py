@@ -7,8 +7,6 @@ old.crt               Previous CAs, without keys. They stay in every caBundle un
 until.json            Those times by fingerprint, in RFC 3339. A CA without an entry stays until it expires.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
@@ -123,7 +121,7 @@ def _decode_deadlines(text: bytes) -> dict[str, datetime]:
         return {}
     try:
         deadlines = {str(key): datetime.fromisoformat(value) for key, value in json.loads(text).items()}
-    except (ValueError, TypeError, AttributeError):
+    except ValueError, TypeError, AttributeError:
         raise CertificateError(f"{UNTIL_KEY} is not a JSON object with fingerprints and times") from None
     if any(time.tzinfo is None for time in deadlines.values()):
         raise CertificateError(f"{UNTIL_KEY} has a time without a time zone")

@@ -4,8 +4,6 @@ All keys are EC P-256. The API server compares `<service>.<namespace>.svc` with 
 ignores the common name (testbed/admission.md#connections).
 """
 
-from __future__ import annotations
-
 import ipaddress
 import re
 from collections.abc import Sequence

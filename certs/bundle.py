@@ -5,8 +5,6 @@ When a single byte of a webhook's caBundle changes, the API server creates a new
 first, so that a CA can change its role without changing the bundle.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import datetime
 
@@ -78,7 +76,7 @@ def find_issuer(
 def _is_signed_by(leaf: x509.Certificate, ca: x509.Certificate) -> bool:
     try:
         leaf.verify_directly_issued_by(ca)
-    except (ValueError, TypeError, InvalidSignature):
+    except ValueError, TypeError, InvalidSignature:
         return False
     return True
 

@@ -1,7 +1,5 @@
 """Track how long each CA has been in every caBundle, based on periodic observations."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from datetime import timedelta
 

@@ -3,8 +3,6 @@
 Do not use them in production, where the controller rotates certificates (docs/runbook.md#certificates).
 """
 
-from __future__ import annotations
-
 import os
 import tempfile
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """The webhook's certificate as it is stored: tls.crt, tls.key, and ca.crt with the CAs that verify it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
@@ -45,7 +43,7 @@ def decode(data: Mapping[str, bytes]) -> Leaf:
         raise CertificateError(f"{CERTIFICATE}: {error}") from None
     try:
         key = serialization.load_pem_private_key(data[KEY], password=None)
-    except (ValueError, TypeError, UnsupportedAlgorithm):
+    except ValueError, TypeError, UnsupportedAlgorithm:
         raise CertificateError(f"{KEY} is not a private key in PEM without a password") from None
     if key.public_key() != certificate.public_key():
         raise CertificateError(f"{KEY} does not belong to {CERTIFICATE}")

@@ -35,8 +35,6 @@ necessary because there can be several API servers, each with a slightly outdate
 A leaf that replaces one of another issuer, such as cert-manager, is stored with that issuer's CAs for a short time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta

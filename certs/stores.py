@@ -5,8 +5,6 @@ ConflictError, and the caller reads again. So if several processes start at the 
 them use it.
 """
 
-from __future__ import annotations
-
 import base64
 import contextlib
 from collections.abc import Iterator, Mapping

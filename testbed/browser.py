@@ -1,7 +1,5 @@
 """Drive Chromium with Selenium, for tests and screenshots. On Debian: `apt-get install chromium chromium-driver`."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """The commit of each release, the oldest first. Records, scenarios, and the chart use only the names."""
 
-from __future__ import annotations
-
 COMMITS = {
     "0.1.0": "d3daaa0",
     "0.2.0-dev1": "d957f710",

@@ -7,8 +7,6 @@ HYPOTHESIS_PROFILE selects the length of random searches. The default, `quick`, 
 every run. `ci` tries more, and is also deterministic. `thorough` is a long, random search.
 """
 
-from __future__ import annotations
-
 import contextlib
 import gc
 import os
@@ -132,11 +130,7 @@ def _no_system_cas(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPat
 
 @pytest.fixture(autouse=True, scope="session")
 def _no_informer_is_left() -> Iterator[None]:
-    """Fail if a test has not stopped an informer, which would retry and log during all later tests.
-
-    Formatting a traceback calls `ast.parse`, and Python 3.11.2 fails if two threads do that at once (CPython's
-    gh-106905).
-    """
+    """Fail if a test has not stopped an informer, which would retry and log during all later tests."""
     yield
     threads = [thread for thread in threading.enumerate() if thread.name.startswith("list-")]
     for thread in threads:

@@ -1,7 +1,5 @@
 """Run the benchmarks of healing: `python -m bench.heal`."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import signal

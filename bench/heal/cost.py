@@ -1,7 +1,5 @@
 """Measure what idle rings cost the controller, with and without probing their Supervisors (part g)."""
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 import math

@@ -1,7 +1,5 @@
 """Respond for the Supervisors of thousands of pods from one listener, which tells them apart by loopback address."""
 
-from __future__ import annotations
-
 import ipaddress
 import json
 import socket

@@ -1,7 +1,5 @@
 """Accept the controller's messages and idle connections on the gossip ports of thousands of pods."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import resource

@@ -1,7 +1,5 @@
 """Measure how much a namespace that creates many rings delays another one (part h)."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import time

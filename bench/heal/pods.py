@@ -1,7 +1,5 @@
 """Create pods that the API server reports as running. Nothing schedules or starts them, so thousands are cheap."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Measure how long rings take to become whole again, with gossip and with peer lists alone (part f)."""
 
-from __future__ import annotations
-
 import contextlib
 import math
 from collections.abc import Callable, Iterator, Sequence

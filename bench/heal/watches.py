@@ -1,7 +1,5 @@
 """Measure what pods that do not use us cost the controller, and how soon it recovers from a broken watch (part i)."""
 
-from __future__ import annotations
-
 import contextlib
 import sys
 import time

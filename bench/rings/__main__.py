@@ -1,7 +1,5 @@
 """Measure the controller at every scale, and print one table: `python -m bench.rings`."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import re

@@ -1,7 +1,5 @@
 """Start a control plane with the shipped roles and empty Deployments, and run the controller on it."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 from collections.abc import Iterator, Mapping

@@ -1,7 +1,5 @@
 """Format the results as a table with one row for each scale."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from bench import targets

@@ -3,8 +3,6 @@
 The watches run in the benchmark's own process, so they add no load to the controller.
 """
 
-from __future__ import annotations
-
 import sys
 import threading
 import time

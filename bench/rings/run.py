@@ -3,8 +3,6 @@
 The names of the fields of `Result` and its parts are keys of the JSON output.
 """
 
-from __future__ import annotations
-
 import contextlib
 import math
 import random

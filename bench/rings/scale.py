@@ -3,8 +3,6 @@
 Their templates are already injected. The webhook is not measured here, and calling it would slow down pod creation.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import cache
 from typing import Any

@@ -1,7 +1,5 @@
 """`python -m testbed.compatibility RELEASE…`: record what releases offer, for `make record-release`."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import subprocess

@@ -3,8 +3,6 @@
 The records hold everything that a comparison needs, so it works without the commits of the releases.
 """
 
-from __future__ import annotations
-
 import json
 import lzma
 import os

@@ -1,7 +1,5 @@
 """Sample objects that hold an installation's certificates, for a stand-in API server."""
 
-from __future__ import annotations
-
 import base64
 from datetime import UTC, datetime, timedelta
 from typing import Any

@@ -1,7 +1,5 @@
 """Collect the commands, Helm values, and example files that a source tree shows its users."""
 
-from __future__ import annotations
-
 import contextlib
 import re
 import shlex

@@ -4,8 +4,6 @@ This script also runs against old releases, so it uses nothing but their command
 is a JSON object that describes a run, and each line of its standard output has the result.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import sys

@@ -4,8 +4,6 @@
 between one and this tree.
 """
 
-from __future__ import annotations
-
 import argparse
 import itertools
 import json

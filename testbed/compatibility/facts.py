@@ -3,8 +3,6 @@
 A later tree is compatible if it has all sentences of an earlier one, so additions never fail the check.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -4,8 +4,6 @@ They are simpler than those of `testbed.samples.harts`, which releases up to 0.3
 The records list them, so they cannot change.
 """
 
-from __future__ import annotations
-
 from testbed.samples.harts import BUSYBOX, CACERTS, GLIBC, HAB, LAUNCHER, SUP, TARGET, ZEROMQ, Origins
 
 

@@ -4,8 +4,6 @@ This script also runs against old releases, so it uses nothing but their command
 input is a JSON object that maps the name of each scenario to its arguments.
 """
 
-from __future__ import annotations
-
 import enum
 import inspect
 import json

@@ -3,8 +3,6 @@
 The tests check all records together, so each fact, result, and manifest has to be stored only once.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Describe the images and the manifests that a command has produced, by what matters to their users."""
 
-from __future__ import annotations
-
 import io
 import json
 import tarfile

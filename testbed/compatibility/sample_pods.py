@@ -1,7 +1,5 @@
 """Pods with the settings of their own that users have. Add pods, but do not change one: releases record their names."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

@@ -3,8 +3,6 @@
 inputs/cluster.json has objects as the first release stored them. Do not regenerate it.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import contextmanager

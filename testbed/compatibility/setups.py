@@ -4,8 +4,6 @@ Only results that users rely on become sentences: a correct setup works, and a b
 that got a setup wrong promises nothing about it.
 """
 
-from __future__ import annotations
-
 import json
 import lzma
 import socket

@@ -3,8 +3,6 @@
 All addresses lead to stand-ins on the loopback interface.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 import socket

@@ -1,7 +1,5 @@
 """Collect the engine's warnings that a case of `policy test` fails on unless it expects them."""
 
-from __future__ import annotations
-
 import ast
 from collections import defaultdict
 from collections.abc import Iterator

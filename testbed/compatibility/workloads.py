@@ -1,7 +1,5 @@
 """Record the manifests that a release's `new` prints, so that today's `new` can run against them."""
 
-from __future__ import annotations
-
 import json
 import lzma
 import tempfile

@@ -1,7 +1,5 @@
 """Start a control plane, and keep it running until Ctrl-C. This is `make controlplane`."""
 
-from __future__ import annotations
-
 import argparse
 import signal
 import sys

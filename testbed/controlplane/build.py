@@ -1,7 +1,5 @@
 """Compile programs from their Go modules, once per user, version, flags and platform."""
 
-from __future__ import annotations
-
 import platform
 import re
 from dataclasses import dataclass

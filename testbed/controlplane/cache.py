@@ -1,7 +1,5 @@
 """Cache downloaded and compiled programs outside the checkout, in one folder per user."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import shutil

@@ -1,7 +1,5 @@
 """Send requests to a cluster as its administrator, through kubectl or directly over HTTPS."""
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import dataclasses
@@ -15,7 +13,7 @@ import time
 import urllib.parse
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import orjson
 import urllib3
@@ -28,7 +26,6 @@ from testbed.controlplane.pki import Pair
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
 
-T = TypeVar("T")
 POLL_SECONDS = 0.1
 REQUEST_SECONDS = 60
 LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
@@ -258,7 +255,7 @@ class Cluster:
         host = urllib.parse.urlsplit(self.url).netloc
         return http.client.HTTPSConnection(host, context=context, timeout=REQUEST_SECONDS)
 
-    def wait(self, what: str, attempt: Callable[[], T | None], *, seconds: float = 60) -> T:
+    def wait[T](self, what: str, attempt: Callable[[], T | None], *, seconds: float = 60) -> T:
         """Call `attempt` until its result is true, and return that result. See `wait_for`."""
         return wait_for(what, attempt, seconds=seconds)
 
@@ -315,7 +312,7 @@ def _connection_pool(url: str, context: ssl.SSLContext) -> urllib3.HTTPConnectio
     return urllib3.connection_from_url(url, ssl_context=context, timeout=REQUEST_SECONDS, maxsize=16)
 
 
-def wait_for(
+def wait_for[T](
     what: str, attempt: Callable[[], T | None], *, seconds: float = 60, retry_on: tuple[type[Exception], ...] = ()
 ) -> T:
     """Call `attempt` until its result is true, and return that result.

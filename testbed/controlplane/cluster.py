@@ -4,8 +4,6 @@ with ControlPlane() as cluster:
     cluster.kubectl("create", "deployment", "web", "--image=nginx", "--replicas=3")
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import sys

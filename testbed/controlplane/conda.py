@@ -6,8 +6,6 @@ conda.py lock SUBDIR SPEC …                    print the digest and file of th
 Mirrors, proxies, and credentials come from rattler's own configuration (~/.config/rattler/config.toml).
 """
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import sys
@@ -34,7 +32,7 @@ async def install(folder: Path, packages: list[str]) -> None:
         await asyncio.to_thread(extract, archive, folder / Path(file).name)
         archive.unlink()
 
-    await asyncio.gather(*map(install_package, packages[::2], packages[1::2]))
+    await asyncio.gather(*map(install_package, packages[::2], packages[1::2], strict=True))
 
 
 async def lock(subdir: str, specs: list[str]) -> None:

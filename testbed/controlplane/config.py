@@ -3,8 +3,6 @@
 All programs run in the cluster's folder, so relative paths refer to it.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 from typing import TYPE_CHECKING

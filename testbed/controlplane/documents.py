@@ -1,7 +1,5 @@
 """Convert between Kubernetes objects and YAML text."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

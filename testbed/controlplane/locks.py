@@ -1,7 +1,5 @@
 """Lock files with flock(2). The kernel releases such a lock however its process ends."""
 
-from __future__ import annotations
-
 import contextlib
 import fcntl
 import os

@@ -1,7 +1,5 @@
 """Define one test workload of each kind, all with the same annotated pod template."""
 
-from __future__ import annotations
-
 from typing import Any
 
 ANNOTATIONS = {"habitat.sh/service": "web", "habitat.sh/license": "accept-no-persist"}

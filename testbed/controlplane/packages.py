@@ -3,8 +3,6 @@
 `python -m testbed.controlplane.packages` updates that file to the newest packages.
 """
 
-from __future__ import annotations
-
 import os
 import platform
 import shutil

@@ -1,7 +1,5 @@
 """Compute the API path that kubectl would use, because a direct request takes a twentieth of kubectl's start time."""
 
-from __future__ import annotations
-
 import argparse
 from collections.abc import Sequence
 from urllib.parse import urlencode

@@ -1,7 +1,5 @@
 """Issue the certificates and keys of a temporary cluster."""
 
-from __future__ import annotations
-
 import datetime as dt
 import ipaddress
 from dataclasses import dataclass

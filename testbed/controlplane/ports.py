@@ -1,7 +1,5 @@
 """Reserve a TCP port on the loopback address for a server that cannot bind port 0."""
 
-from __future__ import annotations
-
 import socket
 
 LOOPBACK = "127.0.0.1"

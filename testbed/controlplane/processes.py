@@ -1,7 +1,5 @@
 """Start programs that never outlive this process, and log their output to a file."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shutil

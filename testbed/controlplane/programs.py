@@ -1,7 +1,5 @@
 """Locate the programs that tests start. Prefer the user's own, then prebuilt ones, and compile the rest."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from typing import TYPE_CHECKING

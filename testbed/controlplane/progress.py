@@ -1,7 +1,5 @@
 """Report the progress of a step that takes longer than two seconds."""
 
-from __future__ import annotations
-
 import sys
 import time
 from typing import TYPE_CHECKING, Self

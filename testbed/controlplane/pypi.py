@@ -1,7 +1,5 @@
 """Install a tool from PyPI into the cache, so that no virtual environment has to include it."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Create temporary folders that are cleaned up later if their owner is killed."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shutil

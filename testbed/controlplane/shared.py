@@ -5,8 +5,6 @@ as the run. The holder exits when it acquires run.lock, which pytest's main proc
 test, and also if pytest is killed.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Suspend a process, so that it seems to hang."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import signal

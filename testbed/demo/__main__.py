@@ -1,7 +1,5 @@
 """Show habitat-webhook on a real API server: what it adds to pods, and how they handle changes and failures."""
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import os

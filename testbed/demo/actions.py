@@ -1,7 +1,5 @@
 """Define what the user can do to the scene. Each action is a real command, or a failure in the simulation."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import time

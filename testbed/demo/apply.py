@@ -1,7 +1,5 @@
 """Apply the manifest and the policy of the page's editor to the cluster, or preview that with a dry run."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import re

@@ -1,7 +1,5 @@
 """Judge what a rollout does to the proxy, from what its simulated Supervisors have for their binds."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 

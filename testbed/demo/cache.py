@@ -1,10 +1,8 @@
 """Watch the objects of the API server that the demo reads all the time."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Mapping
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from testbed.demo import scene
 from testbed.demo.cluster.target import DEMO_NAMESPACE
@@ -16,8 +14,6 @@ from webhook.rings.core.pod_parser import ring_pod
 from webhook.rings.core.pods import SELECTOR, RingPod
 from webhook.rings.core.service import LEADER_RECORDS
 from webhook.rings.leaders.record import NO_RECORD, Record, from_text
-
-T = TypeVar("T")
 
 
 class LabeledPod(NamedTuple):
@@ -31,7 +27,7 @@ class ClusterCache:
     def __init__(self, client: Client) -> None:
         self.informers: list[Informer[Any]] = []
 
-        def watch(path: str, project: Callable[[dict[str, Any]], T], labels: str = "") -> Mapping[str, T]:
+        def watch[T](path: str, project: Callable[[dict[str, Any]], T], labels: str = "") -> Mapping[str, T]:
             log = Log("error", sys.stderr.buffer)
             informer = Informer(client, path, project, lambda *_: None, name=path, labels=labels, log=log)
             self.informers.append(informer)

@@ -5,8 +5,6 @@ that pod decides the outcome. A page request continues to the addresses that the
 client never retries. All of this runs on the loop of the simulated nodes.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Callable, Hashable, Iterator
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Run the live demo: keep its view and its story current, and carry out one action at a time."""
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """Describe in sentences what has changed between two snapshots. This module does no I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

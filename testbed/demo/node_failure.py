@@ -1,7 +1,5 @@
 """Turn off the leader's node. The outcome is read from the simulated services, not from the controller."""
 
-from __future__ import annotations
-
 from testbed.demo import scene
 from testbed.demo.snapshot import PodView, Snapshot
 from testbed.demo.task import Task

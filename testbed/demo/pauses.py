@@ -1,7 +1,5 @@
 """Explain a pause of the writes by what they have waited for the longest."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 from testbed.demo.snapshot import Snapshot

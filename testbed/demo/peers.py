@@ -1,7 +1,5 @@
 """Check the peer lists of a ring. This is all that the demo can show where it simulates no Supervisors."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Self

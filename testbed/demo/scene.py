@@ -1,7 +1,5 @@
 """Name the objects of scene.yaml, the application that the demo deploys."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`make screenshot`: take the screenshots of the manual."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Start all parts of the demo in order, and stop them in reverse."""
 
-from __future__ import annotations
-
 import contextlib
 import io
 import os

@@ -1,7 +1,5 @@
 """Combine what the API server, the simulation and `status` know into one view of the cluster."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Hold everything that the page and the terminal show."""
 
-from __future__ import annotations
-
 import threading
 import time
 from collections import deque

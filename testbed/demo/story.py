@@ -1,7 +1,5 @@
 """Print the parts of the demo's story that only the terminal has."""
 
-from __future__ import annotations
-
 import contextlib
 
 from testbed.controlplane.client import WaitError, wait_for

@@ -1,7 +1,5 @@
 """Give an action the means to change the cluster, to wait for the outcome, and to report both."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Print text that is wrapped to the terminal's width, and colored where that helps."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import sys

@@ -1,7 +1,5 @@
 """Serve the demo's page: the playground, with the live cluster in front of it and the dashboard beside it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 from typing import Protocol

@@ -1,7 +1,5 @@
 """Build the image on this machine's Python, and list the size of each package. This is `make image-check`."""
 
-from __future__ import annotations
-
 import sys
 import tempfile
 from pathlib import Path

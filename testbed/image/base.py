@@ -4,8 +4,6 @@ It contains no shell and no package manager, so a test on it also shows that the
 Like the real one, it has no .pyc files (3.14/slim-trixie/Dockerfile in docker-library/python).
 """
 
-from __future__ import annotations
-
 import io
 import json
 import re

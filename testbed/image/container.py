@@ -3,8 +3,6 @@
 This needs util-linux, and either root or user namespaces. The root file system is read-only.
 """
 
-from __future__ import annotations
-
 import functools
 import os
 import shlex

@@ -1,7 +1,5 @@
 """Bootstrap Debian with Python and pip, as a substitute for the base image that the Dockerfile names."""
 
-from __future__ import annotations
-
 import shutil
 import ssl
 import subprocess

@@ -1,7 +1,5 @@
 """Build the image of a source tree on the local base image."""
 
-from __future__ import annotations
-
 import atexit
 import functools
 import os

@@ -1,7 +1,5 @@
 """Build the Dockerfile with buildah on a base from debootstrap, and start the image. This is `make test-dockerfile`."""
 
-from __future__ import annotations
-
 import argparse
 import os
 import shutil

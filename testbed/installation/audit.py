@@ -11,8 +11,6 @@ they check. An impersonated request is attributed to the impersonator, because R
 permissions by then.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import time

@@ -9,8 +9,6 @@ webhook/common/manifests/installation.yaml  install.yaml with placeholders, for 
 deploy/chart/unset-values.yaml.
 """
 
-from __future__ import annotations
-
 import functools
 import json
 import os

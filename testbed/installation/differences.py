@@ -3,8 +3,6 @@
 `jsonpatch.make_patch` does not suit committed files: its result varies between runs, and moves unrelated values.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from difflib import SequenceMatcher

@@ -4,8 +4,6 @@ deploy/install.yaml is the chart with its default values. tests/deploy/renders h
 Patch for a mapping of those objects by kind and name. testbed/installation/chart.py writes both.
 """
 
-from __future__ import annotations
-
 import functools
 import json
 from collections.abc import Iterable

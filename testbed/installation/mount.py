@@ -4,8 +4,6 @@ Every file is a symlink into `..data`, which is a symlink that is replaced in on
 two versions side by side.
 """
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import sys

@@ -4,8 +4,6 @@ The chart is rendered with every feature on, and then once without each of them.
 belongs to the feature. The comment above a rule is its reason.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple

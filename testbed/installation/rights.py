@@ -5,8 +5,6 @@ its own name suffix and namespace, and no test affects the permissions of anothe
 one that reads the audit log, uses `installed_as_shipped`.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import re

@@ -1,7 +1,5 @@
 """Issue and replace serving certificates for tests, in the same way as in production."""
 
-from __future__ import annotations
-
 import ssl
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -35,7 +33,6 @@ class CertificateFiles:
     def client(self) -> ssl.SSLContext:
         """Return a client context that trusts this CA, as the API server does through caBundle."""
         context = ssl.create_default_context(cafile=str(self.ca))
-        context.verify_flags |= ssl.VERIFY_X509_STRICT  # the default since Python 3.13
         context.set_alpn_protocols(["h2", "http/1.1"])  # as Go's client offers
         return context
 

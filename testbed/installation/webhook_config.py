@@ -1,7 +1,5 @@
 """Point the shipped webhook configurations at a URL, for a webhook that runs outside the cluster."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Run simulated nodes in this process until it is killed."""
 
-from __future__ import annotations
-
 import argparse
 import time
 import traceback

@@ -1,7 +1,5 @@
 """Extend the product's API client with the requests of a kubelet."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self
 

@@ -1,13 +1,11 @@
 """Take pods through their lives as kubelets do, on nodes that can fail. This runs in real and in virtual time."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import partial
 from random import Random
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from testbed.kubelet.timing import FILE_SECONDS, PROBE_SECONDS, Delays, restart_delay
 from testbed.supervisor.running.clock import Clock
@@ -70,10 +68,7 @@ class PodOnNode:
         return mapping(mapping(self.container or {}, "lifecycle"), "preStop")
 
 
-P = TypeVar("P", bound=PodOnNode)
-
-
-class Kubelets(Generic[P]):
+class Kubelets[P: PodOnNode]:
     """The kubelets of all nodes. A subclass connects them to an API server, and starts the containers."""
 
     def __init__(self, clock: Clock, random: Random, delays: Delays, addresses: Iterator[str]) -> None:

@@ -1,7 +1,5 @@
 """Keep the logs of simulated containers, and serve them to the API server as a kubelet does."""
 
-from __future__ import annotations
-
 import contextlib
 import ssl
 import tempfile

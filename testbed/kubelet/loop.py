@@ -1,17 +1,14 @@
 """Run an event loop on its own thread. All simulated pods live on it, so that none of them needs a lock."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 import time
 from collections.abc import Callable, Coroutine
 from types import TracebackType
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 
 from testbed.supervisor.running.clock import Clock
 
-T = TypeVar("T")
 _TIMEOUT_SECONDS = 30.0
 
 
@@ -63,13 +60,13 @@ class Loop:
         if self._errors and error is None:
             raise self._errors[0]
 
-    def run(self, coroutine: Coroutine[Any, Any, T]) -> T:
+    def run[T](self, coroutine: Coroutine[Any, Any, T]) -> T:
         """Run a coroutine on the loop, and wait for its result. Call this from another thread."""
         if self._errors:
             raise self._errors.pop(0)
         return asyncio.run_coroutine_threadsafe(coroutine, self.loop).result(_TIMEOUT_SECONDS)
 
-    def call(self, function: Callable[..., T], *arguments: Any) -> T:
+    def call[T](self, function: Callable[..., T], *arguments: Any) -> T:
         """Call a function on the loop, where nothing else runs meanwhile, and return its result."""
 
         async def call_function() -> T:

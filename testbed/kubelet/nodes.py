@@ -1,7 +1,5 @@
 """Connect the simulated kubelets to a real API server. The containers of their pods all start, and never fail."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import re
@@ -12,7 +10,7 @@ from http import HTTPStatus
 from ipaddress import IPv4Network
 from random import Random
 from types import TracebackType
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 
 from testbed.kubelet.api import KubeletClient
 from testbed.kubelet.lifecycle import Kubelets
@@ -24,9 +22,6 @@ from testbed.kubelet.timing import Delays
 from webhook.common.kube.errors import NO_RESPONSE, ApiError
 from webhook.common.kube.informer import Informer
 from webhook.common.runtime.log import Log
-
-T = TypeVar("T")
-P = TypeVar("P", bound=Pod)
 
 POD_ADDRESSES = "10.128.0.0/9"
 
@@ -46,7 +41,7 @@ _UID_MISMATCH = re.compile(r"\bUID in |metadata\.uid: ")
 _TRANSIENT_STATUSES = (NO_RESPONSE, HTTPStatus.CONFLICT, HTTPStatus.TOO_MANY_REQUESTS)
 
 
-class Nodes(Kubelets[P]):
+class Nodes[P: Pod](Kubelets[P]):
     """Runs nodes and their pods within a `with` block. Other threads use the methods of `Kubelets` through `call`.
 
     It registers `count` nodes, and also runs the pods of nodes that others register. `pod_factory` takes a pod's object
@@ -94,7 +89,7 @@ class Nodes(Kubelets[P]):
     ) -> None:
         self._cleanup.__exit__(kind, error, traceback)
 
-    def call(self, function: Callable[..., T], *arguments: Any) -> T:
+    def call[T](self, function: Callable[..., T], *arguments: Any) -> T:
         """Call a function while no pod changes. Raise any error that a pod has caused since the last call."""
         return self._loop.call(function, *arguments)
 
@@ -182,7 +177,7 @@ class Nodes(Kubelets[P]):
     def _confirm_deletion(self, pod: P) -> None:
         self._loop.start(self._request(partial(self._client.remove, pod.path, pod.uid)))
 
-    async def _request(self, send: Callable[[], T]) -> T | None:
+    async def _request[T](self, send: Callable[[], T]) -> T | None:
         """Return the API server's response, or None if the object is gone or replaced. Retry transient errors."""
         while True:
             try:

@@ -1,7 +1,5 @@
 """Read a pod of a real API server, and build the status that its kubelet reports."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Create Node objects, and keep them Ready with heartbeats."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Collection
 from datetime import UTC, datetime

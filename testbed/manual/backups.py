@@ -1,7 +1,5 @@
 """Follow docs/backups.md for a running StatefulSet, and compare the data of every pod. This needs no Supervisor."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Run the installation commands from the manual against a test cluster, exactly as they are written."""
 
-from __future__ import annotations
-
 import shlex
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Collect the links to the manual that a source tree prints: in messages, help texts, alerts, and the chart."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Extract anchors, commands, and example files from the pages in docs/."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from textwrap import dedent

@@ -1,7 +1,5 @@
 """Follow the procedures of the manual in Bash, as a reader does who keeps one terminal open."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

@@ -3,8 +3,6 @@
 A cluster that cannot be started is a failure, and so is a test that fails or hangs.
 """
 
-from __future__ import annotations
-
 import argparse
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """Build small images from this machine's static busybox."""
 
-from __future__ import annotations
-
 import io
 import subprocess
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Create and remove the cgroup below which a kubelet keeps its pods, and limit a container, with cgroup v1 or v2."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 from collections.abc import Iterator

@@ -6,8 +6,6 @@ with running_cluster("example", workers=3) as cluster:
 `python -m testbed.node.cluster start NAME` leaves a cluster running, and `… stop NAME` removes it.
 """
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import os

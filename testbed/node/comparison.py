@@ -3,8 +3,6 @@
 `observe.sh` reports that. `make test-node` compares a few pods, and `make test-services` all of them.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from pathlib import Path

@@ -3,8 +3,6 @@
 A node's programs run in its folder, so relative paths refer to it.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Create file systems on loop devices, and make them slow or stop them. This needs root."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """Run the leader group of deploy/examples with simulated Supervisors and real Redis, and check what it stores."""
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 import socket

@@ -3,8 +3,6 @@
 Its service is this machine's nginx, with a Unix socket.
 """
 
-from __future__ import annotations
-
 import hashlib
 import io
 import shutil

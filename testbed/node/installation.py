@@ -1,7 +1,5 @@
 """Install deploy/install.yaml with the test image in a cluster that has a kubelet, and inspect the installation."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """Create pods by dry run at a steady rate, to see whether admissions fail while a test disturbs the webhook."""
 
-from __future__ import annotations
-
 import contextlib
 import http.client
 import json

@@ -4,8 +4,6 @@ SIGUSR1 begins the shutdown. This process exits when the kubelet has released it
 what the kubelet uses (kubernetes/kubernetes, pkg/kubelet/nodeshutdown/systemd/inhibit_linux.go).
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import select

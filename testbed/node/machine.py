@@ -4,8 +4,6 @@ All state is in the machine's folder, so any process can control a machine that 
 have no names, so they end with the machine's first process and leave nothing behind.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import signal
@@ -122,7 +120,7 @@ class Machine:
         try:
             pid = int((self.folder / "pid").read_text())
             arguments = Path(f"/proc/{pid}/cmdline").read_bytes().split(b"\0")
-        except (OSError, ValueError):
+        except OSError, ValueError:
             return None
         return pid if arguments[-2:] == [bytes(self.folder), b""] else None
 

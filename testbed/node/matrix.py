@@ -3,8 +3,6 @@
 A control lacks something that the webhook injects, to show that it is needed. See testbed/supervisor.md#users.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterable, Mapping
 from typing import Any

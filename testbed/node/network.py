@@ -3,8 +3,6 @@
 Nodes are numbered, and the control plane has the number 0. Every cluster uses the same addresses.
 """
 
-from __future__ import annotations
-
 import contextlib
 import ctypes
 import os

@@ -1,7 +1,5 @@
 """Run containerd, a kubelet, and kube-proxy on a node, and let a worker fail in the ways that real ones do."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import signal

@@ -1,7 +1,5 @@
 """Build the manifests of test pods, and inspect the running pods of a namespace."""
 
-from __future__ import annotations
-
 import contextlib
 import copy
 import json

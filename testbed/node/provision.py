@@ -1,7 +1,5 @@
 """Provide a cluster that has real kubelets and the test images: a new one, or one that the user names."""
 
-from __future__ import annotations
-
 import contextlib
 import shutil
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """Build the image of `testbed.simulation.container`: a simulated Supervisor that runs this machine's Redis."""
 
-from __future__ import annotations
-
 import shutil
 import tempfile
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Check that this machine can run a cluster with real kubelets."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

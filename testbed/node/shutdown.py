@@ -3,8 +3,6 @@
 See https://kubernetes.io/docs/concepts/cluster-administration/node-shutdown/#graceful-node-shutdown.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

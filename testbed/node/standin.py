@@ -1,7 +1,5 @@
 """Build the stand-in image: busybox and scripts that imitate an exported image, `hab`, and the gateway."""
 
-from __future__ import annotations
-
 import tempfile
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Keep the state of each cluster in a folder of its own, and remove everything that a cluster leaves behind."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from dataclasses import dataclass

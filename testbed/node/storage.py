@@ -1,7 +1,5 @@
 """Give each new claim of a namespace a local volume, as a default StorageClass would."""
 
-from __future__ import annotations
-
 import contextlib
 import threading
 from collections.abc import Iterator

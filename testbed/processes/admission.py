@@ -1,7 +1,5 @@
 """Register a webhook with a real API server, and inspect the pods that it admits."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Iterator
 from dataclasses import dataclass

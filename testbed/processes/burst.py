@@ -1,7 +1,5 @@
 """Send many reviews at once, each on a new connection, as the API server does when a large workload is scaled."""
 
-from __future__ import annotations
-
 import contextlib
 import resource
 import socket

@@ -1,7 +1,5 @@
 """Run the command line in this process, and build manifests for it."""
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path

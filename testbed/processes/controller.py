@@ -1,7 +1,5 @@
 """Run `habitat-webhook controller` on the loopback interface."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 

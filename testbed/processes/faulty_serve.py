@@ -12,8 +12,6 @@
 Reviews with any other uid are handled normally.
 """
 
-from __future__ import annotations
-
 import functools
 import gc
 import threading

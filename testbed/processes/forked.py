@@ -1,7 +1,5 @@
 """Start `habitat-webhook` by forking a process that has already imported it, which is much faster than an exec."""
 
-from __future__ import annotations
-
 import ctypes
 import os
 import signal

@@ -1,7 +1,5 @@
 """Run `habitat-webhook` as in a pod, with the files of a ServiceAccount."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 The first argument is the folder of the ServiceAccount.
 """
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

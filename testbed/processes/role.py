@@ -1,7 +1,5 @@
 """Run `habitat-webhook` in one of its roles, read its log and its metrics, and stop it."""
 
-from __future__ import annotations
-
 import contextlib
 import http.client
 import json

@@ -1,7 +1,5 @@
 """Run `habitat-webhook serve` on the loopback interface, and send it whole requests or raw bytes over TLS."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import http.client
@@ -82,7 +80,6 @@ class WebhookServer(RoleProcess):
         """Open a TLS connection, which the caller must close. A `receive_buffer` is in bytes."""
         assert self.trust is not None
         with contextlib.ExitStack() as on_error:
-            # Python 3.11.7 leaks a socket that is reset between `connect` and `wrap_socket`, so wrap it first.
             connection = on_error.enter_context(self.trust.wrap_socket(socket.socket(), server_hostname="localhost"))
             connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             if receive_buffer:

@@ -1,7 +1,5 @@
 """Install the webhook, the admission policies, and the controller's roles on a real control plane."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import time
@@ -9,7 +7,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from testbed.controlplane.client import WaitError, wait_for
 from testbed.controlplane.cluster import ControlPlane, RunningControlPlane
@@ -30,8 +28,6 @@ from testbed.processes.controller import ControllerProcess, controller
 from testbed.processes.server import WebhookServer
 from webhook.common.names.rings import Ring
 from webhook.rings.core.peers import MAX_PEERS, PEERS_PER_POD
-
-T = TypeVar("T")
 
 NAMESPACE = "habitat-webhook"
 ACCOUNT = "habitat-webhook-controller"
@@ -74,7 +70,7 @@ class Installation:
         with self.cluster.namespace(labels=ENABLED) as name:
             yield name
 
-    def wait(self, description: str, attempt: Callable[[], T | None], *, seconds: float = 60) -> T:
+    def wait[T](self, description: str, attempt: Callable[[], T | None], *, seconds: float = 60) -> T:
         return wait_for(description, attempt, seconds=seconds)
 
     def lease(self) -> dict[str, Any]:

@@ -1,7 +1,5 @@
 """Read what controllers have done on a real API server: their Events, their requests, and every version of a pod."""
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import json

@@ -1,7 +1,5 @@
 """Extend the installation with nodes whose pods run simulated Supervisors."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Disrupt running rings of simulated Supervisors, and measure how long they take to become whole again."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor

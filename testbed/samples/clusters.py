@@ -1,7 +1,5 @@
 """Build sample pictures for the dashboard, with rings of any number and size."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Create signed sample packages in the format of hab-plan-build, including the base packages of every image."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import io

@@ -3,8 +3,6 @@
 tests/property/test_growth.py measures their cost, and `make soak` sends them to a real server.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 

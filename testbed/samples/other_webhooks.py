@@ -1,7 +1,5 @@
 """Changes that other mutating webhooks make to a pod. Each function modifies the pod that it gets."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from collections.abc import Callable, Iterator

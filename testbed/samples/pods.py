@@ -1,7 +1,5 @@
 """Small pods for tests, and the result of injecting into them."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from webhook.inject import InjectionContext, Outcome, Pod, Rules, apply, inject

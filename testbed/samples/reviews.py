@@ -1,7 +1,5 @@
 """Build AdmissionReviews as the API server sends them, with pods that it has already defaulted."""
 
-from __future__ import annotations
-
 import json
 import uuid
 from typing import Any

@@ -1,7 +1,5 @@
 """Read the ring key in a Secret the way a Supervisor does."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """Build injected pods for tests, either to create on an API server or with a status as if they were running."""
 
-from __future__ import annotations
-
 import copy
 from dataclasses import replace
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """A stand-in for the API server. Commands reach it over HTTP, and other tests in process, with the real client."""
 
-from __future__ import annotations
-
 import io
 import re
 import threading

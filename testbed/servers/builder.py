@@ -4,8 +4,6 @@ It follows habitat-sh/builder: components/builder-api (server/resources/channels
 components/builder-api-proxy (config/nginx.conf).
 """
 
-from __future__ import annotations
-
 import contextlib
 import re
 from collections.abc import Callable, Iterator, Sequence

@@ -3,8 +3,6 @@
 It follows habitat-sh/builder: components/builder-api (server/resources/pkgs.rs and origins.rs).
 """
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field

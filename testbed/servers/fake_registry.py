@@ -4,8 +4,6 @@ It follows https://github.com/opencontainers/distribution-spec/blob/v1.1.1/spec.
 https://distribution.github.io/distribution/spec/auth/token/
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import math

@@ -1,7 +1,5 @@
 """Run a stand-in for another project's mutating webhook, which the API server calls after habitat-webhook."""
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import copy

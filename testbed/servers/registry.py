@@ -1,7 +1,5 @@
 """Run a real registry, Debian's `docker-registry`, on the loopback interface."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import re

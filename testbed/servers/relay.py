@@ -1,7 +1,5 @@
 """A proxy in front of a real API server that counts what its clients read, breaks their watches, and delays lists."""
 
-from __future__ import annotations
-
 import contextlib
 import http.client
 import socket

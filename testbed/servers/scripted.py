@@ -1,7 +1,5 @@
 """An HTTP server whose responses a test scripts, to simulate failures that real servers rarely produce."""
 
-from __future__ import annotations
-
 import contextlib
 import socket
 import ssl
@@ -11,7 +9,7 @@ from collections.abc import Callable, Iterable, Iterator
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from socketserver import BaseServer
-from typing import Any, TypeVar
+from typing import Any
 
 import orjson
 import yaml
@@ -21,7 +19,6 @@ from testbed.installation.tls import CertificateFiles
 LOOPBACK = "127.0.0.1"
 
 RequestHandler = Callable[["Request"], None]
-S = TypeVar("S", bound=BaseServer)
 
 
 class Request(BaseHTTPRequestHandler):
@@ -101,7 +98,7 @@ class ScriptedServer(ThreadingHTTPServer):
 
 
 @contextlib.contextmanager
-def serving(server: S) -> Iterator[S]:
+def serving[S: BaseServer](server: S) -> Iterator[S]:
     """Run a server in a thread, and close it at the end."""
     with server:
         thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.02})

@@ -3,8 +3,6 @@
 The exit status is 1 if a criterion is missed, and 2 if the tests cannot run.
 """
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import dataclasses

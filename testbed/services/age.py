@@ -1,7 +1,5 @@
 """Compare how quickly binds work in a ring while it is young, and after it has got many former members."""
 
-from __future__ import annotations
-
 import json
 import os
 import statistics

@@ -1,7 +1,5 @@
 """Restart consumers of a bind to a Service while the API server is down."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import os

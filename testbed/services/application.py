@@ -1,7 +1,5 @@
 """Use a PostgreSQL group as an application does: pgbench, a long reader, schema changes, and long transactions."""
 
-from __future__ import annotations
-
 import contextlib
 import re
 import signal

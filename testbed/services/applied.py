@@ -1,7 +1,5 @@
 """Replace pods after `hab config apply` and `hab file upload`, while a client checks each response."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import json

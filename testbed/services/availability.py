@@ -1,7 +1,5 @@
 """Measure how long a group accepts no writes after a failure. Its service changes its role without a restart."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import signal

@@ -1,7 +1,5 @@
 """Edit a bound Service so that the running consumers still work, but the next one would not."""
 
-from __future__ import annotations
-
 import time
 
 from testbed.node.pods import Manifest

@@ -1,7 +1,5 @@
 """Restart the containers of consumers whose Supervisors keep their saved state, alone in a ring and with peers."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import signal

@@ -1,7 +1,5 @@
 """Test binds to a Service: proxies in front of a web server, with a client for each, and a control without a proxy."""
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Callable, Mapping
 

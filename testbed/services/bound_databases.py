@@ -1,7 +1,5 @@
 """Test binds to the Service of a database, with a password that the consumer gets from a Secret."""
 
-from __future__ import annotations
-
 import json
 import time
 

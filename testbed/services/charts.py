@@ -1,7 +1,5 @@
 """Test the chart of `helm create`, with its own probes, and only our annotations, image and port as values."""
 
-from __future__ import annotations
-
 import json
 import time
 

@@ -1,7 +1,5 @@
 """Send requests at a constant rate, and record which of them succeed."""
 
-from __future__ import annotations
-
 import contextlib
 import http.client
 import itertools

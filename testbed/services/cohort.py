@@ -1,13 +1,10 @@
 """Keep scenarios that run side by side in step, so that one failure of a node serves all of them."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable
 from concurrent.futures import Future
-from typing import Any, TypeVar
+from typing import Any
 
-T = TypeVar("T")
 Position = tuple[int, int]
 """The number of a try, and the number of a step in it."""
 
@@ -28,7 +25,7 @@ class Member:
         self._cohort = cohort
         self._position = cohort.positions[self] = (0, 0)
 
-    def together(self, action: Callable[[], T]) -> T:
+    def together[T](self, action: Callable[[], T]) -> T:
         """Wait for the other members, and run the action once. Every member gets its result or its exception."""
         self._move((self._position[0], self._position[1] + 1))
         self.wait_for_others()

@@ -1,7 +1,5 @@
 """Take settings from the keys of a Secret with `habitat.sh/config-from-env`, under Pod Security `restricted`."""
 
-from __future__ import annotations
-
 import base64
 import functools
 import json

@@ -1,7 +1,5 @@
 """Break the sources of running pods, and compare what `status` says with what the pods and their replacements do."""
 
-from __future__ import annotations
-
 import base64
 import functools
 import json

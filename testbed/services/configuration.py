@@ -1,7 +1,5 @@
 """Change the configuration of four pods of HAProxy under a client, by rollout and live."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import time

@@ -1,7 +1,5 @@
 """Start a cluster of three workers, or connect to a cluster whose only node is this machine."""
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import dataclasses

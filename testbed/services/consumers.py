@@ -1,7 +1,5 @@
 """Start consumers of a bind, and watch them with clients during an operation."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import time

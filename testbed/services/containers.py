@@ -1,7 +1,5 @@
 """Reach into a pod's container: its processes, files, and network. The node must run on this machine."""
 
-from __future__ import annotations
-
 import contextlib
 import ctypes
 import os

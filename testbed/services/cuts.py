@@ -1,7 +1,5 @@
 """Test that a ring heals after its leader was cut off from the other members."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Sequence

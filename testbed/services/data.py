@@ -1,7 +1,5 @@
 """Test that no failure erases the last copy of a group's data."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import json

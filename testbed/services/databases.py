@@ -1,7 +1,5 @@
 """Define what the shared scenarios need from a database. The modules `replication` and `postgresql` provide it."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Sequence
 from typing import Protocol

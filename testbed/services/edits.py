@@ -1,7 +1,5 @@
 """Test that no ordinary edit erases data, and that the ways out of a stalled rollout work as `status` prints them."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import json

@@ -1,7 +1,5 @@
 """Save what is needed to investigate a missed criterion."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 from datetime import UTC, datetime
@@ -24,7 +22,7 @@ def variable(pod: Pod, name: str) -> str:
         return ""
     try:
         entries = containers.path(pod, "/").with_name("environ").read_text().split("\0")
-    except (AssertionError, KeyError):
+    except AssertionError, KeyError:
         raise ConnectionRefusedError(f"the container of {pod.name} does not run") from None
     return dict(entry.partition("=")[::2] for entry in entries).get(name, "")
 

@@ -1,7 +1,5 @@
 """Make images with Habitat's own exporter, which runs install hooks while it builds."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Test that the followers of PostgreSQL fence their leader. Each pod has a client of its own."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import signal

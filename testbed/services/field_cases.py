@@ -3,8 +3,6 @@
 The names in `shows` and `differs` are those of the facts that fields.sh prints.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import dataclass, field
 

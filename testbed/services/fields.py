@@ -1,7 +1,5 @@
 """Run one script as a `run` hook and as an ordinary program, in pods with the same fields, and compare the results."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import json

@@ -1,7 +1,5 @@
 """Test that `first` of a bind to a service group follows the provider's pods."""
 
-from __future__ import annotations
-
 import functools
 import json
 import time

@@ -1,7 +1,5 @@
 """Give a ring of real Supervisors former members, for `--former-members`."""
 
-from __future__ import annotations
-
 import json
 from base64 import b64decode
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Test that the managed token closes every gateway, and that a running ring can get it."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import shlex

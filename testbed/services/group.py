@@ -1,7 +1,5 @@
 """Run a small leader group on chosen workers, and try a failure on it several times."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import time

@@ -1,7 +1,5 @@
 """Run the same images as root and hardened, and compare what their services find and serve, also after restarts."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import itertools

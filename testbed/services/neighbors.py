@@ -1,7 +1,5 @@
 """Replace a team's leader while another team uses ConfigMaps that are expensive to parse."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """Run a release's line of `new` again with this tree, after the user has added a setting and a password."""
 
-from __future__ import annotations
-
 import functools
 import json
 

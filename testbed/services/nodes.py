@@ -4,8 +4,6 @@ The first worker is the one that fails. It is drained and cordoned during a batc
 scenario binds to it.
 """
 
-from __future__ import annotations
-
 import contextlib
 import time
 from collections.abc import Callable, Iterator, Sequence

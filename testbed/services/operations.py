@@ -1,7 +1,5 @@
 """Test that a leader group keeps its data through rollouts, drains, and failovers."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import time

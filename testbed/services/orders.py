@@ -1,7 +1,5 @@
 """Run the commands of docs/postgresql.md, which connect the application in deploy/examples/orders to its database."""
 
-from __future__ import annotations
-
 import functools
 import json
 import shutil

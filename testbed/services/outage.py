@@ -1,7 +1,5 @@
 """Follow docs/runbook.md while the webhook is down, with the commands as that page prints them."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import os

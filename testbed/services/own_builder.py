@@ -1,7 +1,5 @@
 """Use a Builder that is filled as in Chef's on-premises manual, and has a certificate from a private CA."""
 
-from __future__ import annotations
-
 import base64
 import dataclasses
 import os

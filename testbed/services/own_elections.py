@@ -1,7 +1,5 @@
 """Repeat the shortest histories in which members lose data by an election of their own. No controller runs in them."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import time

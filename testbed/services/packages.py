@@ -1,7 +1,5 @@
 """Build Habitat packages from the Supervisor's programs and from Debian's."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Test `discovery: services` with an application of three tiers and our PostgreSQL, whose pods come and go."""
 
-from __future__ import annotations
-
 import itertools
 import json
 import statistics

@@ -1,7 +1,5 @@
 """Query the members of a PostgreSQL group."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import socket

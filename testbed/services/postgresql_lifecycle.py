@@ -1,7 +1,5 @@
 """Test what the owner of a PostgreSQL group does over time: new hooks, much data, a bind, and a move to our hooks."""
 
-from __future__ import annotations
-
 import functools
 import json
 import os

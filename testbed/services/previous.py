@@ -1,7 +1,5 @@
 """Run pods as release 0.2.0 has injected them, beside those of this tree, so that one run compares both."""
 
-from __future__ import annotations
-
 import json
 
 from testbed.installation.manifests import parse

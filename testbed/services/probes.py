@@ -3,8 +3,6 @@
 Each kind of pod has a worker of its own, so that the CPU time of its kubelet and its containerd can be counted.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import signal

@@ -1,7 +1,5 @@
 """Run the command line of habitat-webhook, and install its chart."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

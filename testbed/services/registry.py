@@ -1,7 +1,5 @@
 """Run a registry that the nodes pull from, and push the image of habitat-webhook to it."""
 
-from __future__ import annotations
-
 import contextlib
 import tempfile
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Let a firewall reject the controllers, and replace both of them meanwhile. No client may notice."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import signal

@@ -1,7 +1,5 @@
 """Follow the manual through a preview, a promotion, an abort, and a canary, and see which version answers."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import shlex

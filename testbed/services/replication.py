@@ -1,7 +1,5 @@
 """Query the members of a Redis group, and wait until they replicate."""
 
-from __future__ import annotations
-
 import contextlib
 import time
 from collections.abc import Callable, Sequence

@@ -4,8 +4,6 @@ After SIGHUP, as after a panic, the launcher starts a new Supervisor that adopts
 ends the service and the container (launcher/src/server.rs, `handle_supervisor_exit`).
 """
 
-from __future__ import annotations
-
 import contextlib
 import dataclasses
 import functools

@@ -5,8 +5,6 @@ Velero itself does not run. The order of kinds, the labels, and the fields that 
 whose volume was not saved, which then gets an empty one.
 """
 
-from __future__ import annotations
-
 import contextlib
 import dataclasses
 import functools

@@ -1,7 +1,5 @@
 """Collect the result of each run of an operation, and print them as one table."""
 
-from __future__ import annotations
-
 import time
 import traceback
 from collections.abc import Sequence
@@ -73,7 +71,7 @@ def table(results: Sequence[Result]) -> str:
         runs.setdefault((result.operation, result.supervisor), []).append(result)
     rows = [_HEADER, *(_row(runs[key]) for key in sorted(runs))]
     widths = [max(len(row[column]) for row in rows) for column in range(len(_HEADER))]
-    return "\n".join("  ".join(map(str.ljust, row, widths)).rstrip() for row in rows)
+    return "\n".join("  ".join(map(str.ljust, row, widths, strict=True)).rstrip() for row in rows)
 
 
 def _row(runs: Sequence[Result]) -> tuple[str, ...]:

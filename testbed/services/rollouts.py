@@ -1,7 +1,5 @@
 """Test that the rollout of a StatefulSet replaces one member of a leader group at a time."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import json

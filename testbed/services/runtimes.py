@@ -1,7 +1,5 @@
 """Build a package with Debian's nginx, Ruby, JVM, and PHP-FPM. Its setting `program` says which of them serves."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import tempfile

@@ -1,7 +1,5 @@
 """Test that a member whose container restarts does not erase newer data, with and without controllers."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import signal

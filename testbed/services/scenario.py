@@ -1,7 +1,5 @@
 """Run a scenario in a namespace of its own, and record its results."""
 
-from __future__ import annotations
-
 import contextlib
 import fnmatch
 import math

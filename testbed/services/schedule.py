@@ -1,7 +1,5 @@
 """Decide which scenarios run side by side."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Iterable, Sequence
 

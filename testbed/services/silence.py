@@ -1,7 +1,5 @@
 """Check in every scenario that an outage is not silent: if its clients have failed for 90 s, `status` exits with 1."""
 
-from __future__ import annotations
-
 import contextlib
 import threading
 import time

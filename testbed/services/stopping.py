@@ -1,7 +1,5 @@
 """Test that a service gets the time and the signal to stop that its pod and its package ask for."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import http.client

@@ -1,7 +1,5 @@
 """Test that databases keep their data, and pause no longer, when the `preStop` hook stops them."""
 
-from __future__ import annotations
-
 import functools
 import statistics
 

@@ -1,7 +1,5 @@
 """Test that running workloads survive an upgrade and a rollback of the installation."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import json

@@ -1,7 +1,5 @@
 """Test the fix that docs/data-volumes.md gives for a volume that belongs to root and ignores fsGroup."""
 
-from __future__ import annotations
-
 import json
 import time
 

@@ -1,7 +1,5 @@
 """Test what Ready means, with a stateless HTTP service that has no health hook."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import re

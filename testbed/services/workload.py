@@ -1,14 +1,11 @@
 """Create a workload with `habitat-webhook new`, and operate it as its owner would."""
 
-from __future__ import annotations
-
 import contextlib
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from datetime import datetime
 from pathlib import Path
-from typing import TypeVar
 
 from testbed.controlplane.client import WaitError
 from testbed.installation.manifests import parse
@@ -16,7 +13,6 @@ from testbed.node.pods import Manifest, Pods
 from testbed.services.packages import PUBLIC_REDIS
 from testbed.services.product import Product
 
-T = TypeVar("T")
 REPLICAS = 3
 LEADER, FOLLOWER = "habitat.sh/leader", "habitat.sh/follower"
 WAIT_SECONDS = 300
@@ -24,7 +20,9 @@ POLL_SECONDS = 0.25
 EVICTION_RETRY_SECONDS = 1
 
 
-def until(what: str, attempt: Callable[[], T | None], seconds: float = WAIT_SECONDS, poll: float = POLL_SECONDS) -> T:
+def until[T](
+    what: str, attempt: Callable[[], T | None], seconds: float = WAIT_SECONDS, poll: float = POLL_SECONDS
+) -> T:
     """Poll at a constant rate until the result is true, and return it. Raises WaitError."""
     deadline = time.monotonic() + seconds
     while not (result := attempt()):

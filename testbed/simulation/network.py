@@ -1,7 +1,5 @@
 """Provide the network and the addresses of simulated pods. Linux lets any user bind all of 127.0.0.0/8."""
 
-from __future__ import annotations
-
 import random
 import socket
 from itertools import count

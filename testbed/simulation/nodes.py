@@ -5,8 +5,6 @@ with ControlPlane(nodes=0) as cluster, SupervisorNodes(KubeletClient.of(cluster.
     nodes.kill(nodes.pods_in("default", "redis")[0])
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import contextlib

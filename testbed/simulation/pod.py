@@ -1,7 +1,5 @@
 """Describe a pod whose container runs a simulated Supervisor."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Serve the TCP ports of a simulated Supervisor, or drop their packets as a NetworkPolicy or a dead node does."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import socket

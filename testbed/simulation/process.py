@@ -1,7 +1,5 @@
 """Run the model of one Supervisor in real time, behind its HTTP gateway and its gossip port."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from base64 import b64decode

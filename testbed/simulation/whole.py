@@ -1,7 +1,5 @@
 """Check whether the Supervisors of a ring see each other and agree on a leader. Call these on the nodes' loop."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 
 from testbed.simulation.pod import SupervisorPod

@@ -3,8 +3,6 @@
 testbed/supervisor.md#age compares this shortcut with pods that were really replaced.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from hashlib import sha256
 from uuid import UUID

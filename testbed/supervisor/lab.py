@@ -3,8 +3,6 @@
 See testbed/supervisor.md#peers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from random import Random
 

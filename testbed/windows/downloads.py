@@ -3,8 +3,6 @@
 `python -m testbed.windows.downloads` does that beforehand, because the tests on nodes reach no other network.
 """
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """A user's Windows under Wine, on which `pipx install .` has installed the command line from this checkout."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shutil

@@ -1,7 +1,5 @@
 """Build a StatefulSet, its pods, and the review of a deletion, in the shape that the API server gives them."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime
 from typing import Any

@@ -1,7 +1,5 @@
 """Test that an Argo Rollout gets the errors and warnings of a Deployment."""
 
-from __future__ import annotations
-
 import copy
 
 import pytest

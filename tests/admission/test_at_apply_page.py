@@ -3,8 +3,6 @@
 `pytest tests/admission --update` writes them into the page.
 """
 
-from __future__ import annotations
-
 import re
 
 import pytest

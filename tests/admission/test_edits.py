@@ -1,7 +1,5 @@
 """Test the warnings about claims, and about updates after which the new pods would not have the data."""
 
-from __future__ import annotations
-
 import copy
 import re
 from types import SimpleNamespace

@@ -1,7 +1,5 @@
 """Test the Events on the owners of pods: their content, and when none is written."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

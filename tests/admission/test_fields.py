@@ -1,7 +1,5 @@
 """Test the warnings about fields that do not reach the service."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Test how long a new server waits for the list of rings without a key."""
 
-from __future__ import annotations
-
 import io
 from typing import cast
 

@@ -3,8 +3,6 @@
 The output is compared with the files in texts/. `pytest tests/admission --update` rewrites them.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import uuid

@@ -1,7 +1,5 @@
 """Test the warnings about a service mesh, which a pod template or its namespace can request."""
 
-from __future__ import annotations
-
 import json
 from typing import Any, cast
 

@@ -1,7 +1,5 @@
 """Test when the namespace cache looks up a namespace, and what happens to the review meanwhile."""
 
-from __future__ import annotations
-
 import io
 from collections.abc import Iterator
 from concurrent.futures import Future

@@ -1,7 +1,5 @@
 """Test the response to the review of a pod, without a server."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Test what counts as evidence of data, and as its protection."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Test how reviews are parsed, and which ones are invalid or too large."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

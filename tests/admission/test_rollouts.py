@@ -1,7 +1,5 @@
 """When the StatefulSet controller may delete a member of a leader group."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Test each warning about workloads, without a cluster."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

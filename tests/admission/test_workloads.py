@@ -1,7 +1,5 @@
 """Test when a workload is refused, without a cluster."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

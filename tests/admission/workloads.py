@@ -3,8 +3,6 @@
 CASES are applied by the real kubectl, whose output is kept in tests/admission/texts/.
 """
 
-from __future__ import annotations
-
 import copy
 import re
 from collections.abc import Iterator

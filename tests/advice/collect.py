@@ -1,7 +1,5 @@
 """Find the texts that name a step: a flag, an annotation, or a command."""
 
-from __future__ import annotations
-
 import ast
 import importlib
 import re

@@ -1,7 +1,5 @@
 """Keep advice.yaml complete, so that no message names a step whose other effects have not been considered."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """A webhook that is registered with the shared cluster."""
 
-from __future__ import annotations
-
 import uuid
 from collections.abc import Iterator
 

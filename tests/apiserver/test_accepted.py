@@ -1,7 +1,5 @@
 """A real API server accepts injected pods: every golden case, and a sample of generated pods."""
 
-from __future__ import annotations
-
 import copy
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Test the policy's settings for the rules of a cluster, and changes to a running pod, on a real API server."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from testbed.controlplane.client import Cluster

@@ -1,7 +1,5 @@
 """Converted Habitat objects are accepted by a real API server, get injected pods, and reuse the operator's claims."""
 
-from __future__ import annotations
-
 import json
 import re
 import sys

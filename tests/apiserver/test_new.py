@@ -1,7 +1,5 @@
 """The output of `habitat-webhook new` runs unchanged on a real API server, or it says what the namespace lacks."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """The real scheduler and StatefulSet controller place, create, and replace the pods of `habitat-webhook new`."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from contextlib import closing

@@ -4,8 +4,6 @@ Each seed draws a line, a way to create the workload, and edits that arrive in t
 NEW_EDIT_SEEDS to try more seeds.
 """
 
-from __future__ import annotations
-
 import copy
 import json
 import os

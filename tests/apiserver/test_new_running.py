@@ -1,7 +1,5 @@
 """`habitat-webhook new` keeps what a running workload has on a real API server, or it prints no manifest."""
 
-from __future__ import annotations
-
 import copy
 import json
 import os

@@ -1,7 +1,5 @@
 """A real API server accepts injected pods that a later webhook has changed."""
 
-from __future__ import annotations
-
 import pytest
 
 from testbed.controlplane.manifests import annotated_pod

@@ -1,7 +1,5 @@
 """The webhook behind a real API server: every kind of workload, which pods reach it, and what users see."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

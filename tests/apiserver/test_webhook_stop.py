@@ -1,7 +1,5 @@
 """A pod that is being created when the webhook gets SIGTERM is still created and injected."""
 
-from __future__ import annotations
-
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Test that the benchmark runs, and that it measures real injections. No figure is asserted."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Test the benchmark of healing: its fake Supervisors are realistic, and a trial that never ends is reported."""
 
-from __future__ import annotations
-
 import select
 import urllib.request
 

@@ -1,7 +1,5 @@
 """Test the benchmark of rings: its pods look like injected ones, and its figures measure what their names say."""
 
-from __future__ import annotations
-
 import argparse
 from pathlib import Path
 

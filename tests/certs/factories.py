@@ -1,11 +1,8 @@
 """Create CAs and leaves for tests, at fixed times."""
 
-from __future__ import annotations
-
 import ssl
 from collections.abc import Callable, Iterator
 from datetime import UTC, datetime, timedelta
-from typing import TypeVar
 
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
@@ -15,7 +12,6 @@ from certs.authority import AUTHORITY_NAME, Authority, CertificateError
 from certs.leaf import Leaf
 from certs.rotation import RotationPolicy
 
-T = TypeVar("T")
 NOW = datetime(2026, 3, 1, 12, 0, tzinfo=UTC)
 DAY = timedelta(days=1)
 NAMES = ("webhook.habitat.svc", "webhook.habitat.svc.cluster.local")
@@ -44,7 +40,7 @@ def issue_leaf(
     return leaf.decode({"tls.crt": pem, "tls.key": key, "ca.crt": by.certificate_pem() if beside is None else beside})
 
 
-def damaged(certificate: x509.Certificate, read: Callable[[bytes], T]) -> Iterator[T]:
+def damaged[T](certificate: x509.Certificate, read: Callable[[bytes], T]) -> Iterator[T]:
     """Corrupt each byte of a certificate in turn, and yield the results of `read` for those that it accepts."""
     original, refused = certificate.public_bytes(serialization.Encoding.DER), 0
     for position, byte in enumerate(original):

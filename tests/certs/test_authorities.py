@@ -1,7 +1,5 @@
 """Storing the CAs, and refusing Secrets that are foreign or damaged."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """The CA and its leaves, as an X.509 parser sees them."""
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 from ipaddress import ip_address
 from typing import Any

@@ -1,7 +1,5 @@
 """Bundles are parsed strictly, and always written in the same form."""
 
-from __future__ import annotations
-
 import ssl
 
 import pytest

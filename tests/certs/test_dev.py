@@ -1,7 +1,5 @@
 """The files of `certs dev`, used by a TLS client and server, and renewed."""
 
-from __future__ import annotations
-
 import socket
 import stat
 from pathlib import Path

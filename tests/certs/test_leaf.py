@@ -1,7 +1,5 @@
 """Decoding the stored leaf, and comparing its names."""
 
-from __future__ import annotations
-
 import pytest
 
 from certs import leaf

@@ -1,7 +1,5 @@
 """The table of certs/rotation.py, row by row."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime, timedelta
 

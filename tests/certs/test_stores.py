@@ -1,7 +1,5 @@
 """Reading and writing a Secret, with a mock API client."""
 
-from __future__ import annotations
-
 from typing import Any
 from unittest.mock import Mock
 

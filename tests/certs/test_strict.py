@@ -1,4 +1,4 @@
-"""Each issuer of the product and of the testbed passes strict verification, the default since Python 3.13."""
+"""Each issuer of the product and of the testbed passes strict verification."""
 
 import contextlib
 import ssl

@@ -1,7 +1,5 @@
 """Fixtures for a stand-in API server, and for an address that refuses connections."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Iterator
 from pathlib import Path

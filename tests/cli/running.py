@@ -1,7 +1,5 @@
 """Run a long-running command such as `status --watch` in a subprocess, and read its output as it appears."""
 
-from __future__ import annotations
-
 import contextlib
 import fcntl
 import os

@@ -1,7 +1,5 @@
 """Tests for `habitat-webhook annotations` in its four output formats."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """`habitat-webhook certs`. tests/certs and tests/controller/certificates test the certificates themselves."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 

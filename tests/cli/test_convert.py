@@ -1,7 +1,5 @@
 """Tests for the options of `convert`, and for objects other than Habitats. tests/cli/convert has the golden files."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

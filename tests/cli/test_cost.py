@@ -3,8 +3,6 @@
 Work is measured in executed lines and in bytes rather than seconds, so the results do not depend on the machine.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from functools import partial

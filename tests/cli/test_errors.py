@@ -1,7 +1,5 @@
 """Tests for errors with exit status 2: invalid usage, and an API server that fails or is unreachable."""
 
-from __future__ import annotations
-
 import shlex
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Test `habitat-webhook explain`, offline and against a stub API server."""
 
-from __future__ import annotations
-
 import json
 import re
 import sys

@@ -1,7 +1,5 @@
 """Tests for which objects `inject` changes, and for its report. tests/golden has more cases."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Tests for files as editors and Windows save them: they are read correctly, or the error names the cause."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`install` and `uninstall` without a cluster. tests/deploy/test_install_command.py applies their output."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests for the installed program: its names, help, imports, version, and completion."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

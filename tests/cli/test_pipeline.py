@@ -1,7 +1,5 @@
 """Tests for the input sources, output formats, exit statuses, and colors of the commands that read manifests."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """The command line uses nothing that Windows lacks. `make test-windows` runs it there."""
 
-from __future__ import annotations
-
 import ast
 import functools
 import subprocess
@@ -45,7 +43,7 @@ for command in [*(f"{name} --help" for name in cli.table), "playground --once", 
 
 
 def _defined(statements: list[ast.stmt], platform: str) -> Iterator[str]:
-    system = SimpleNamespace(platform=platform, version_info=(3, 11, 0))
+    system = SimpleNamespace(platform=platform, version_info=sys.version_info)
     for statement in statements:
         match statement:
             case ast.If(test, body, orelse):

@@ -1,7 +1,5 @@
 """Test `habitat-webhook ring graph`, which draws rings as text and in the DOT language."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from testbed.processes.command_line import error_message

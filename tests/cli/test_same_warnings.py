@@ -1,7 +1,5 @@
 """The command line says about a file what `/validate` says about each workload in it."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from typing import Any

@@ -1,7 +1,5 @@
 """Tests for the startup of `habitat-webhook controller` and `serve`."""
 
-from __future__ import annotations
-
 import contextlib
 import http.client
 import json

@@ -1,7 +1,5 @@
 """Test what `status` says about binds, and about the age of a ring."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.cli.test_status_gateways import FIRST_POD, all_findings

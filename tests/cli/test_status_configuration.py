@@ -1,7 +1,5 @@
 """Test what `status` reads about the sources of running pods, and about their workloads."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.cli.test_status_gateways import all_findings

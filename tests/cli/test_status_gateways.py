@@ -1,7 +1,5 @@
 """Test what `status` says about open gateways, tokens, and Services that cannot get their leader."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

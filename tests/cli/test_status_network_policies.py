@@ -1,7 +1,5 @@
 """Test what `habitat-webhook status` says about pods that the controller does not reach."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Test what `status` quotes about a group that cannot serve."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.cli.test_status_services import OWN_COMMAND, STARTED, ago, crashes, findings, log, pods

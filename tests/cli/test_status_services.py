@@ -1,7 +1,5 @@
 """Test `habitat-webhook status` on services that crash, that nothing checks, or whose data is not protected."""
 
-from __future__ import annotations
-
 import time
 from datetime import UTC, datetime
 from typing import Any

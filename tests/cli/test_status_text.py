@@ -1,7 +1,5 @@
 """Test the complete text and JSON of a report, at a fixed time."""
 
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Test what `status` shows about Ready pods whose health check warns."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.cli.test_status_outages import HEALTH

@@ -1,7 +1,5 @@
 """Test `habitat-webhook switchover` without a controller. tests/controller/rings/simulated runs it with one."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from types import SimpleNamespace

@@ -1,7 +1,5 @@
 """Tests that `uninject` restores the original manifest, including its comments."""
 
-from __future__ import annotations
-
 import json
 
 import jsonpatch

@@ -1,7 +1,5 @@
 """Every command that examines a cluster reports what lies outside watchNamespaces, and where it is locked out."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

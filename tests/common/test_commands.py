@@ -1,7 +1,5 @@
 """Test that a name which a team chooses stays one harmless word in the commands that we print."""
 
-from __future__ import annotations
-
 import ast
 import re
 import subprocess

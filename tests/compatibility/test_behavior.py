@@ -1,7 +1,5 @@
 """The commands and Helm values that a release documented still have the results that they had."""
 
-from __future__ import annotations
-
 from fnmatch import fnmatchcase
 from pathlib import Path
 

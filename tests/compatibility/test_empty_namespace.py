@@ -1,7 +1,5 @@
 """A line of `new` prints for an empty namespace what it has printed in the last release."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """A workload that a release's `new` has printed, and that its user has changed, survives the same line of today."""
 
-from __future__ import annotations
-
 import os
 import tomllib
 from base64 import b64decode

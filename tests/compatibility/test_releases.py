@@ -1,7 +1,5 @@
 """Everything that a recorded release offers still works."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Inject a pod with one container, and run it in the model of the Supervisor."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

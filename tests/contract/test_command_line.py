@@ -1,7 +1,5 @@
 """The injected command line and environment, as the Supervisor reads them (testbed/supervisor.md)."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

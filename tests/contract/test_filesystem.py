@@ -3,8 +3,6 @@
 The exact results are in tests/golden: user-*, read-only-* and below-service-*.
 """
 
-from __future__ import annotations
-
 import itertools
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The engine refuses only values of flags that the Supervisor does not accept, and reports all of those."""
 
-from __future__ import annotations
-
 import pytest
 
 from testbed.supervisor.startup import Exit, start

@@ -3,8 +3,6 @@
 The other tests of this folder fail if a model is too strict, but would pass with one that accepts everything.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

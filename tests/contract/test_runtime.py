@@ -1,7 +1,5 @@
 """Probes, peers, configuration and files as the Supervisor and the kubelet treat them (testbed/supervisor.md)."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 from typing import Any

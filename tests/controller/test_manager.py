@@ -1,7 +1,5 @@
 """The limit on open files, and the liveness check of the manager."""
 
-from __future__ import annotations
-
 import resource
 import threading
 from collections.abc import Iterator

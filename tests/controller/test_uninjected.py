@@ -1,7 +1,5 @@
 """Finding annotated pods that were not injected."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Start the demo in a test, use its page and its shell, and stop it."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

@@ -1,7 +1,5 @@
 """Feed the demo's page with sample snapshots instead of a cluster."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

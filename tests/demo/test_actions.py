@@ -1,7 +1,5 @@
 """Actions name their targets in the scene."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """The demo reports what has really happened to the proxy's bind."""
 
-from __future__ import annotations
-
 import pytest
 
 from testbed.demo.bind_changes import BindChanges

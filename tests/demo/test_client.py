@@ -1,7 +1,5 @@
 """The simulated client routes as kube-proxy does, and counts what really happens."""
 
-from __future__ import annotations
-
 import pytest
 
 from testbed.demo.client import PROXY_SYNC_SECONDS, Counts, Route, Stream, WriteLedger

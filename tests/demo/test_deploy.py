@@ -1,7 +1,5 @@
 """A real API server accepts the examples, and their comments explain the license."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

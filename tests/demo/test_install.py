@@ -1,7 +1,5 @@
 """In an existing cluster, the demo confines the controller to its own namespace."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from testbed.demo.cluster.install import confined

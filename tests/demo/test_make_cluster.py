@@ -1,7 +1,5 @@
 """`make cluster` prints commands that work, runs every example, and leaves nothing behind."""
 
-from __future__ import annotations
-
 import base64
 import json
 import re

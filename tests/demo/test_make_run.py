@@ -3,8 +3,6 @@
 The tests that use `run` share one cluster, and each leaves its scene healthy.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """The narrator reports each change once, with the nicknames of the pods."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

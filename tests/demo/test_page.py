@@ -1,7 +1,5 @@
 """The page of `make run` works in a real browser, with sample snapshots instead of a cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Without simulated Supervisors, the demo calls a ring complete when its peer lists are."""
 
-from __future__ import annotations
-
 import pytest
 
 from testbed.demo.peers import Member, problems

@@ -1,7 +1,5 @@
 """The table in truth_table.md, row by row, on a real API server."""
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 import re

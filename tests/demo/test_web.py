@@ -1,7 +1,5 @@
 """The demo's server passes valid requests of its own page on, and refuses all others."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import cast
 

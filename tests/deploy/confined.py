@@ -4,8 +4,6 @@ RBAC would refuse much of what these tests try, and so hide whether the policies
 broad ClusterRole in addition to its own, and only the policies can refuse a request.
 """
 
-from __future__ import annotations
-
 import contextlib
 import uuid
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Fixtures for installations, and for the admission policies that restrict the controller."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

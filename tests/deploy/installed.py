@@ -1,7 +1,5 @@
 """Inspect an installation in a test's own cluster, and write to it as its controller would."""
 
-from __future__ import annotations
-
 import base64
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Each alert fires only for its own cause, in its own cluster, and for those who can act on it."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from collections.abc import Iterator, Mapping

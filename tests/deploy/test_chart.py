@@ -1,7 +1,5 @@
 """The output of deploy/chart is current, deterministic, and consistent, and invalid values are refused."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """A checkout works however Git writes it. Git for Windows prefers CRLF, and writes a symlink as a file."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -1,7 +1,5 @@
 """The policies let the controller change only its own annotations and labels of injected pods."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

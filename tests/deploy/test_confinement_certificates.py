@@ -1,7 +1,5 @@
 """The policies limit which certificate Secrets and webhook configurations the controller creates and changes."""
 
-from __future__ import annotations
-
 import base64
 import uuid
 from collections.abc import Iterator

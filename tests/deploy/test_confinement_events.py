@@ -1,7 +1,5 @@
 """The policies let the controller and the webhook write only their own Events."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

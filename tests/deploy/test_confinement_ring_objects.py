@@ -1,7 +1,5 @@
 """The policies limit which Services and Secrets of rings the controller creates and changes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

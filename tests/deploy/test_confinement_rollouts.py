@@ -1,7 +1,5 @@
 """With rings.startRollouts, the admission policy lets the controller set one annotation of a pod template."""
 
-from __future__ import annotations
-
 import pytest
 
 from testbed.installation.rights import FOLLOW_AND_START_ROLLOUTS, RIGHTS, START_ROLLOUTS

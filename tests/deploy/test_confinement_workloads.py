@@ -3,8 +3,6 @@
 RBAC gives the account every verb here, so only the policies can refuse a request.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A real API server accepts the controller's roles and its policies, and they grant no more than they say."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

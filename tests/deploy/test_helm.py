@@ -1,7 +1,5 @@
 """Helm installs, upgrades, rolls back, and completely removes the chart on a real API server."""
 
-from __future__ import annotations
-
 import base64
 import json
 import shlex

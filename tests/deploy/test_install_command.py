@@ -1,7 +1,5 @@
 """The output of `install` and `uninstall`, compared with Helm's and applied to a real API server."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 The kubelets are simulated, so no container runs. tests/node shows that the image starts with this security context.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

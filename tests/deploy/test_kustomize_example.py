@@ -1,7 +1,5 @@
 """Test the examples that use kustomize: annotations that follow new names, and the component `hardened`."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from pathlib import Path

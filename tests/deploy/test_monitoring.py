@@ -1,7 +1,5 @@
 """The alert rules and the dashboard use only declared metrics, and the chart has both."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Mapping

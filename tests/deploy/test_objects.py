@@ -1,7 +1,5 @@
 """A real API server accepts every object of the chart without a warning, and Pod Security accepts its pods."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

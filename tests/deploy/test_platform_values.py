@@ -1,7 +1,5 @@
 """Values that platform teams set for all of their charts, under the names that cert-manager, linkerd and others use."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

@@ -1,7 +1,5 @@
 """The files of a release: the version is the same everywhere, and install.yaml and chart name the released image."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

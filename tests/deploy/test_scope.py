@@ -1,7 +1,5 @@
 """The chart grants only what its features need, and only in the namespaces that it watches."""
 
-from __future__ import annotations
-
 import pytest
 
 from testbed.installation import permissions_page

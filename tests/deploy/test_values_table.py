@@ -1,7 +1,5 @@
 """tools/docs/values_table.py: the table of the chart's values, and what keeps values, schema and comments together."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

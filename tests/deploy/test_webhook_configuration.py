@@ -1,7 +1,5 @@
 """The shipped webhook configuration: what keeps pods away from the webhook, and how the API server calls it."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

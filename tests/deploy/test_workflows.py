@@ -1,7 +1,5 @@
 """The workflows of GitHub: what a release publishes is built, installed and run before there is a tag."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

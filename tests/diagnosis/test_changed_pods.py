@@ -1,7 +1,5 @@
 """Test that pods are not stale after other tools have changed them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

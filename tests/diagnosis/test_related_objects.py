@@ -1,7 +1,5 @@
 """Test what `inject` and `explain` say about a workload together with the other objects of its files."""
 
-from __future__ import annotations
-
 import base64
 import json
 from typing import Any

@@ -1,7 +1,5 @@
 """Test which workloads are restarted, and what is advised for the others."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """A separate control plane for this folder, because an installation's cluster-scoped names must be unique."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Helpers that set up and query the cluster in which the runbook's commands run. Its workloads are in `shop`."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """Tests for the URLs in messages and manifests, which all derive from the one repository setting."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

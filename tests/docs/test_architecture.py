@@ -1,7 +1,5 @@
 """Check that the architecture page lists the current packages and layers, and names files that exist."""
 
-from __future__ import annotations
-
 import re
 
 from testbed import ROOT

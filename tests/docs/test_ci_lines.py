@@ -1,7 +1,5 @@
 """Run the manual's lines for CI, with the real Helm and the kustomize of kubectl."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import subprocess

@@ -1,7 +1,5 @@
 """Check that the pages and sections that the code cites exist."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """Check the manual's rule for a log collector against lines that real Supervisors have written."""
 
-from __future__ import annotations
-
 import json
 import re
 

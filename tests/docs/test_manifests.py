@@ -3,8 +3,6 @@
 That includes the manifests that the documented `habitat-webhook new` commands print.
 """
 
-from __future__ import annotations
-
 import functools
 import re
 import shlex

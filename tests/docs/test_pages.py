@@ -1,7 +1,5 @@
 """Check the links between pages, and how they name versions."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

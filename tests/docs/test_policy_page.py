@@ -1,7 +1,5 @@
 """Run the examples of docs/policy.md."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

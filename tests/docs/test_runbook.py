@@ -1,7 +1,5 @@
 """Run the runbook's commands on a real API server whose webhook is down, and check that each can be undone."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Check that documented commands that save a Secret create a file that only its owner can read."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

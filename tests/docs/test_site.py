@@ -1,7 +1,5 @@
 """Test the manual's site: its build, that it shows what GitHub shows, and its use in a browser."""
 
-from __future__ import annotations
-
 import threading
 from html.parser import HTMLParser
 

@@ -1,7 +1,5 @@
 """Check that the runbook's table of symptoms quotes the API server's error messages exactly."""
 
-from __future__ import annotations
-
 import contextlib
 import re
 import ssl

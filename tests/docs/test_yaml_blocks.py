@@ -1,7 +1,5 @@
 """Each YAML block of the main pages is accepted by the program that it is meant for."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

@@ -9,8 +9,6 @@
 `pytest tests/golden --update` rewrites the last three, and creates the folder of a new example.
 """
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The command line, the engine and the HTTPS server all give the results in the golden files."""
 
-from __future__ import annotations
-
 import base64
 import copy
 import json

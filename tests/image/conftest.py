@@ -1,7 +1,5 @@
 """The image, built once by tools/image on this machine's Python."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

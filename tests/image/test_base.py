@@ -1,7 +1,5 @@
 """The base image is read from archives and registries that have it for two platforms."""
 
-from __future__ import annotations
-
 import gzip
 import json
 import re

@@ -1,7 +1,5 @@
 """A build without docker, podman, or buildah is reproducible, and refuses an image that cannot start."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import sys

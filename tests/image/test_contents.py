@@ -1,7 +1,5 @@
 """What is in the image, and what is not."""
 
-from __future__ import annotations
-
 import re
 import stat
 import tarfile

@@ -1,7 +1,5 @@
 """The Dockerfile describes the image that the installation expects, and tools/image parses it correctly."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

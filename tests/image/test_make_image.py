@@ -1,7 +1,5 @@
 """`make image` chooses a builder, and passes the right arguments to it."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The image's commands start as in a pod: as its user, without capabilities or a shell, on a read-only root."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The user's args stay, and the package and the flags are added where the Supervisor reads them."""
 
-from __future__ import annotations
-
 import pytest
 
 from testbed.samples.pods import a_pod, injected, patched, problems, with_redis

@@ -1,7 +1,5 @@
 """Test what `habitat.sh/config-from-env` refuses. tests/property/test_config_from_env.py runs its script."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Which pods are injected: the rules of docs/what-is-injected.md, and each reason code."""
 
-from __future__ import annotations
-
 import itertools
 from typing import Any
 

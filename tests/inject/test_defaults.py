@@ -1,7 +1,5 @@
 """Defaults of namespaces and policies yield to the pod's own settings (docs/reference/policy.md#who-wins)."""
 
-from __future__ import annotations
-
 import pytest
 
 from testbed.samples.pods import a_pod, in_shop, injected, with_redis

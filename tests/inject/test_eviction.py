@@ -1,7 +1,5 @@
 """The annotation that lets the cluster autoscaler discard the injected scratch volumes."""
 
-from __future__ import annotations
-
 import pytest
 
 from testbed.samples.pods import a_pod, injected, patched, with_redis

@@ -1,7 +1,5 @@
 """Test the init container that copies the configuration and the files, by running its script."""
 
-from __future__ import annotations
-
 import subprocess
 
 import pytest

@@ -1,7 +1,5 @@
 """The managed gateway token: its variables, its probes, and the settings with which it cannot work."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

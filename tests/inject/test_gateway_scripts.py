@@ -1,7 +1,5 @@
 """The probes of a closed gateway: which pods get their scripts, and what those do with a stand-in for wget."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Test pods that other tools have written or changed, and the settings for the rules of a cluster."""
 
-from __future__ import annotations
-
 import subprocess
 from typing import Any
 

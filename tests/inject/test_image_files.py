@@ -1,7 +1,5 @@
 """Test which pods get a copy of their image's files, and the scripts that make and clean it."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import re

@@ -1,7 +1,5 @@
 """What admits the user's container admits the injected init containers."""
 
-from __future__ import annotations
-
 import pytest
 
 from testbed.samples.pods import a_pod, patched, with_redis

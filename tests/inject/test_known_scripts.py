@@ -1,7 +1,5 @@
 """The record of a pod says what its scripts do, and scripts without such an entry are still recognized."""
 
-from __future__ import annotations
-
 import copy
 import json
 

@@ -1,7 +1,5 @@
 """The preStop hook that keeps a service running until its pod has left its Services."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

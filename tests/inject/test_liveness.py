@@ -1,7 +1,5 @@
 """Test how long the injected liveness probe waits before it restarts a container."""
 
-from __future__ import annotations
-
 import pytest
 
 from testbed.samples.pods import a_pod, injected, with_redis

@@ -1,7 +1,5 @@
 """The defaults that a namespace's annotations set for its pods."""
 
-from __future__ import annotations
-
 from webhook.common.names.keys import DEFAULT_PREFIX
 from webhook.inject.annotations.context import Layer
 from webhook.inject.annotations.options import REGISTRY

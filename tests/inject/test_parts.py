@@ -1,7 +1,5 @@
 """The target container, its ports, probes and mounts, and the precedence of the user's own."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 from typing import Any

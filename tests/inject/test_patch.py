@@ -1,7 +1,5 @@
 """`dry_run_patch` is compared with two other implementations of RFC 6902."""
 
-from __future__ import annotations
-
 import copy
 import json
 from typing import Any

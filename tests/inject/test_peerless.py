@@ -1,7 +1,5 @@
 """Which pods get `discovery: services`, and what keeps the members of their ring from reaching them."""
 
-from __future__ import annotations
-
 import pytest
 
 from testbed.samples.pods import a_pod, in_shop, with_redis

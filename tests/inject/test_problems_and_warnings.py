@@ -1,7 +1,5 @@
 """Pods that are refused, pods that get a warning, and similar pods that get neither."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Pods that were injected before: changed by other webhooks, edited, or copied."""
 
-from __future__ import annotations
-
 import copy
 import json
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Every pod in a ring gets the ring's key, unless it opts out or cannot use one."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

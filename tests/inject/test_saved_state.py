@@ -1,7 +1,5 @@
 """A restarted container starts as a new member, which in a leader group can inherit the rumors of the last one."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Test that no explanation of a script reaches a pod, where rewording it would make running pods outdated."""
 
-from __future__ import annotations
-
 import re
 from importlib.resources import files
 

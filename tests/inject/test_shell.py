@@ -1,7 +1,5 @@
 """One decision says whether an image has a shell."""
 
-from __future__ import annotations
-
 import pytest
 
 from testbed.samples.pods import a_pod, patched, with_redis

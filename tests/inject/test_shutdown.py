@@ -1,7 +1,5 @@
 """What the script that stops a service does with real processes. `make test-services` has real Supervisors."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shutil

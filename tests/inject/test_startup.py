@@ -1,7 +1,5 @@
 """The startup probe that waits for the service: which pods get it, and what its script does with real processes."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import socket

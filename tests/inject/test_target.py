@@ -1,7 +1,5 @@
 """Test which container runs the Supervisor if no annotation names it, and the warning about a second Supervisor."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

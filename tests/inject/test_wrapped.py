@@ -1,7 +1,5 @@
 """A command that is put before the injected one. tests/property/test_other_webhooks.py combines the usual ones."""
 
-from __future__ import annotations
-
 import shlex
 
 import pytest

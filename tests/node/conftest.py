@@ -1,7 +1,5 @@
 """The cluster of a run. Each file starts and removes its own pods, because their probes cost CPU time."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The cluster itself: its workers fail as promised, and it leaves nothing behind and other clusters alone."""
 
-from __future__ import annotations
-
 import contextlib
 import signal
 import socket

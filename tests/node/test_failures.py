@@ -4,8 +4,6 @@ The tests judge only whether acknowledged writes are kept, and whether pods can 
 Kubernetes and of the Supervisors keep their usual timeouts.
 """
 
-from __future__ import annotations
-
 import contextlib
 import time
 from collections.abc import Callable, Iterator

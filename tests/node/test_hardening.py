@@ -1,7 +1,5 @@
 """The service of a hardened pod starts with the files of its image, and keeps what it writes."""
 
-from __future__ import annotations
-
 import contextlib
 import hashlib
 import tarfile

@@ -3,8 +3,6 @@
 The tests share one installation and must run in this order. The last one uninstalls it.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import time

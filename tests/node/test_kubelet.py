@@ -1,7 +1,5 @@
 """Behavior that needs a kubelet: the files, variables, probes, and Secrets of a running pod."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """Pods start and become Ready after a later webhook has changed them, and our webhook has been called again."""
 
-from __future__ import annotations
-
 import pytest
 
 from testbed.node.pods import Pods, pod, secret

@@ -1,7 +1,5 @@
 """An image that `habitat-webhook image` makes is pushed to a registry, pulled by a kubelet, and runs injected."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """The documented installation without Helm, from a registry that asks for a password, and a pod without a shell."""
 
-from __future__ import annotations
-
 import io
 import json
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The controller tells a closed port from a firewall that rejects with ICMP. Only a real kernel shows that."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

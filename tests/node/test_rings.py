@@ -1,7 +1,5 @@
 """Rings on a real kubelet: what the controller writes is what the Supervisor reads."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Any

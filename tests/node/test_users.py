@@ -3,8 +3,6 @@
 See testbed/supervisor.md#users.
 """
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Iterator
 from dataclasses import dataclass

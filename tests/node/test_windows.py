@@ -1,7 +1,5 @@
 """The command line on Windows, under Wine: it does what it does on Linux, and prints the same bytes."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """For any input, the engine returns a reason and never raises an exception."""
 
-from __future__ import annotations
-
 import copy
 from typing import Any
 

@@ -4,8 +4,6 @@ The script runs in busybox, as in an exported image, and in this machine's own s
 as Supervisor 1.6 does.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

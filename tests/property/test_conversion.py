@@ -1,7 +1,5 @@
 """Invariants of the conversion of any Habitat object."""
 
-from __future__ import annotations
-
 import copy
 from typing import Any
 

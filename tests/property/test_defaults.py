@@ -1,7 +1,5 @@
 """No default from any source makes a pod fail (docs/reference/policy.md#who-wins)."""
 
-from __future__ import annotations
-
 from hypothesis import assume, given
 from hypothesis import strategies as st
 

@@ -1,7 +1,5 @@
 """The record of an injection is an annotation, so a tenant can write anything into it."""
 
-from __future__ import annotations
-
 import copy
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The work for any input is linear in its size: twice as much of anything takes at most twice the work."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """Invariants of every pod that is injected (testbed/admission.md#responses)."""
 
-from __future__ import annotations
-
 import copy
 import json
 import re

@@ -1,7 +1,5 @@
 """The second call keeps the pod valid and injected, whatever other webhooks have done to it, in any order."""
 
-from __future__ import annotations
-
 from hypothesis import assume, given
 from hypothesis import strategies as st
 

@@ -1,7 +1,5 @@
 """Editing an injected manifest and injecting it again gives the same result as editing and injecting the original."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

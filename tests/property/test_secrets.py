@@ -1,7 +1,5 @@
 """No value from a pod reaches a log, whichever field it is in."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Compare two pods as the kubelet would see them."""
 
-from __future__ import annotations
-
 from typing import Any
 
 _NAMED = frozenset({"env", "ports", "volumeMounts", "volumes"})

@@ -1,15 +1,10 @@
 """Measure the memory that a call allocates. Unlike time, it does not depend on the machine or its load."""
 
-from __future__ import annotations
-
 import tracemalloc
 from collections.abc import Callable
-from typing import TypeVar
-
-T = TypeVar("T")
 
 
-def allocated(call: Callable[[], T]) -> tuple[T, int, int]:
+def allocated[T](call: Callable[[], T]) -> tuple[T, int, int]:
     """Return the result of a call, the bytes that stay allocated after it, and its peak allocation in bytes."""
     tracemalloc.start()
     try:

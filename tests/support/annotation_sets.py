@@ -1,7 +1,5 @@
 """Valid and invalid values of habitat.sh/* annotations, and a Hypothesis strategy for sets without contradictions."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Put unexpected text into every position of a JSON value."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Read and write golden files. Each case has a folder, and an empty result has no file."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Generate Habitat objects, and check that a conversion reports every field of one."""
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Iterator
 from typing import Any

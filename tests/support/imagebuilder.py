@@ -1,7 +1,5 @@
 """A `habitat-webhook image-builder` process on loopback."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from testbed.processes.role import RoleProcess

@@ -1,7 +1,5 @@
 """The Events that a kubelet writes when a startup probe does not pass."""
 
-from __future__ import annotations
-
 from typing import Any
 
 NO_SHELL = (

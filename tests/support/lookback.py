@@ -1,7 +1,5 @@
 """Run one test file after all others of its folder, so that it can check their combined effects."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Keep the notes of `status` out of tests that have another subject. An error always counts."""
 
-from __future__ import annotations
-
 from webhook.common.findings.model import Severity
 from webhook.common.findings.ring_codes import RingCode
 

@@ -1,7 +1,5 @@
 """Marks that skip a test outside Linux, with the reason."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

@@ -3,8 +3,6 @@
 A real API server accepts all of them unless noted otherwise. `Shape` selects which unusual parts are included.
 """
 
-from __future__ import annotations
-
 import marshal
 from dataclasses import dataclass
 from functools import cache

@@ -4,8 +4,6 @@ It is stricter than the standard (testbed/admission.md#pod-security): each setti
 violation unless it is known to be allowed.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping
 from typing import Any

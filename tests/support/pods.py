@@ -5,8 +5,6 @@ and the service account's volume. `wild_pods` are arbitrary JSON objects. `cases
 annotations.
 """
 
-from __future__ import annotations
-
 import copy
 from dataclasses import dataclass
 from functools import cache

@@ -1,7 +1,5 @@
 """Check that a change to a JSON document only added to it, so that nothing of the user's is lost."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Find the metrics that a PromQL expression reads, and the labels by which it selects and groups them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any

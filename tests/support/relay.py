@@ -1,7 +1,5 @@
 """Relay TCP connections to a local port, with the option to hold back a part of a request."""
 
-from __future__ import annotations
-
 import contextlib
 import math
 import socket

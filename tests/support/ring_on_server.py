@@ -1,7 +1,5 @@
 """Create rings on a real API server without a controller. The test writes what the controller would."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -4,8 +4,6 @@ The mark xdist_group does not work for this. `--dist loadgroup` writes it into t
 allows, and then silently spreads the tests (pytest-xdist issue 1386, open at version 3.8.0).
 """
 
-from __future__ import annotations
-
 import os
 from typing import TYPE_CHECKING
 

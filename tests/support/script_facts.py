@@ -1,7 +1,5 @@
 """Read what the record of an injected pod says about the scripts of its Supervisor's container."""
 
-from __future__ import annotations
-
 from webhook.common.objects.raw import containers_of
 from webhook.inject import known_scripts, record
 

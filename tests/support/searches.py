@@ -1,7 +1,5 @@
 """Choose the length of random searches. CI checks a sample with fixed seeds, and searches.yaml runs the long ones."""
 
-from __future__ import annotations
-
 import os
 
 PROFILE = os.environ.get("HYPOTHESIS_PROFILE", "quick")

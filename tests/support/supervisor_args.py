@@ -1,7 +1,5 @@
 """Hypothesis strategies for the args of a container, above all for those of a Supervisor."""
 
-from __future__ import annotations
-
 from functools import cache
 
 from hypothesis import strategies as st

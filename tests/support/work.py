@@ -4,8 +4,6 @@ Each iteration of a loop counts, even if the loop is on one line. Work inside C 
 `text in list` in a loop, so a string of the class `Text` counts each comparison, and so do its substrings.
 """
 
-from __future__ import annotations
-
 import gc
 import sys
 from collections.abc import Callable

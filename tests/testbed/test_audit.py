@@ -1,7 +1,5 @@
 """The audit log shows which requests a user sent, and which of the user's permissions they used."""
 
-from __future__ import annotations
-
 import json
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta

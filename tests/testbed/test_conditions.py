@@ -1,7 +1,5 @@
 """Test the tool that drops conditions. `make test-mutations` runs it on the product."""
 
-from __future__ import annotations
-
 import ast
 import json
 import subprocess

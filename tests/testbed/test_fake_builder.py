@@ -1,7 +1,5 @@
 """Test that the stand-in for Builder leaves nothing behind."""
 
-from __future__ import annotations
-
 from testbed.processes.command_line import run
 from testbed.servers.builder import fake_builder
 

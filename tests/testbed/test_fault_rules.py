@@ -1,7 +1,5 @@
 """Test that the judge of the fault checker notices each broken rule."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing
 

@@ -1,7 +1,5 @@
 """`make run` and a sample of `make test` work on a simulated Mac (tests/support/macos)."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

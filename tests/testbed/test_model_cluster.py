@@ -1,7 +1,5 @@
 """Test that the model's workloads, nodes, and claims behave as those of Kubernetes, under the real controller."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing
 from typing import Any

@@ -1,7 +1,5 @@
 """A port of a simulated node that is off drops packets, and refuses nothing."""
 
-from __future__ import annotations
-
 import socket
 import sys
 

@@ -4,8 +4,6 @@ Helm removes a value that is null. And `helm upgrade --reuse-values` replaces th
 installed release, which lacks the newer values. Templates cannot read values.yaml as a file, so they read this one.
 """
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

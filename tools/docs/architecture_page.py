@@ -4,8 +4,6 @@
 enforces, and each folder is described by the first paragraph of its docstring.
 """
 
-from __future__ import annotations
-
 import ast
 import sys
 import tomllib

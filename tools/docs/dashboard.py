@@ -3,8 +3,6 @@
 `make docs` writes the file, and `make lint` fails when it is stale.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import sys

@@ -1,7 +1,5 @@
 """Generate the start of docs/what-is-injected.md: the pod of the README, before and after its injection."""
 
-from __future__ import annotations
-
 import difflib
 import re
 from collections.abc import Mapping, Sequence

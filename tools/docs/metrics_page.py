@@ -3,8 +3,6 @@
 `make docs` writes the page, and `make lint` fails when it is stale.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Write the manual's table of known packages from the files in webhook/common/plans."""
 
-from __future__ import annotations
-
 import re
 
 from webhook.cli.output.formats import markdown_table

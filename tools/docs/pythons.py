@@ -1,7 +1,5 @@
 """Write the versions of Python from the classifiers of pyproject.toml into each file that names them."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

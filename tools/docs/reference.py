@@ -4,8 +4,6 @@
 that introduce them; explanations belong in the hand-written pages.
 """
 
-from __future__ import annotations
-
 import posixpath
 import re
 import sys

@@ -4,8 +4,6 @@ The comment right above a value in values.yaml is its description, and each valu
 file, and `make lint` fails when it is stale.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import sys

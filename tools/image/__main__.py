@@ -1,7 +1,5 @@
 """Build the image without docker, podman, or buildah, and write or push it. `make image` calls this if needed."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 from pathlib import Path

@@ -4,8 +4,6 @@ Wheels are unpacked instead of installed, because pip cannot install for another
 writes paths of this machine into files.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

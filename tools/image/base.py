@@ -1,7 +1,5 @@
 """Read the configuration and the layers of the base image."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

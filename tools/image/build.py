@@ -1,7 +1,5 @@
 """Build the image that the Dockerfile describes, without running a container."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any

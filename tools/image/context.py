@@ -1,7 +1,5 @@
 """List the build context: the files that .dockerignore does not exclude, by the rules of Docker's reference."""
 
-from __future__ import annotations
-
 import fnmatch
 import os
 from collections.abc import Iterator, Sequence

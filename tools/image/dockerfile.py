@@ -3,8 +3,6 @@
 The format is described in Docker's "Dockerfile reference".
 """
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

@@ -1,7 +1,5 @@
 """Run the Python of an image on this machine, without root and without a container."""
 
-from __future__ import annotations
-
 import errno
 import shutil
 import subprocess

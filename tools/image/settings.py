@@ -1,7 +1,5 @@
 """Track the settings that a Dockerfile gives to containers: environment, user, working directory, command, labels."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import PurePosixPath

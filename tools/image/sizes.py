@@ -1,7 +1,5 @@
 """Report how much each package adds to the image, and how much dropping a direct dependency would save."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass

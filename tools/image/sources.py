@@ -1,7 +1,5 @@
 """Read the base image from a registry or from an archive."""
 
-from __future__ import annotations
-
 import io
 import json
 import shutil

@@ -7,8 +7,6 @@ python -m tools.release 0.2.0 --image REF      also write install.yaml, the char
 The last form needs `helm` and a Python package index. .github/workflows/release.yaml runs it.
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Write the files that a release publishes: install.yaml, the chart, the wheel, and the notes."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Write the notes of a release from CHANGELOG.md, as GitHub shows them."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Keep the version and the repository the same in all files that name them."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

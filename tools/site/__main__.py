@@ -1,7 +1,5 @@
 """Build the manual into build/site, and serve it on loopback until Ctrl-C."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 from contextlib import suppress

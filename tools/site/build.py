@@ -1,7 +1,5 @@
 """Copy the pages of the manual into a project of Zensical, and build that."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

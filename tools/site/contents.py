@@ -1,7 +1,5 @@
 """Read the order of the manual from its index, docs/README.md."""
 
-from __future__ import annotations
-
 import posixpath
 import re
 

@@ -4,8 +4,6 @@ Python-Markdown needs four spaces for each level of a list, and an empty line be
 (https://python-markdown.github.io/#differences).
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from itertools import pairwise
 

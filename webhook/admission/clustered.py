@@ -1,7 +1,5 @@
 """Read whether pods have the names and volumes that their service needs, and warn about workloads that lack them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Build the injection context of each review from the settings, the namespace and the policy."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from concurrent.futures import Future
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Summarize a review for the log, the metrics and Events."""
 
-from __future__ import annotations
-
 from typing import Literal, NamedTuple
 
 from webhook.admission.request import ReviewRequest

@@ -4,8 +4,6 @@ The two versions of the workload are compared after their injection, so that def
 count, and another spelling of the same setting does not. Only old pods with evidence of data are considered.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any

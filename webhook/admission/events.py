@@ -5,8 +5,6 @@ also writes them as Events on the pod's owner, where `kubectl describe` shows th
 because its controller writes a FailedCreate.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Protocol

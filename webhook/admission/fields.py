@@ -5,8 +5,6 @@ shows neither the user of its image nor that of its package, so these checks ass
 The exception is a public plan that is known to run its service as root.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Warn about a workload that asks for more than this installation does: a feature that is off, or another namespace."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

@@ -4,8 +4,6 @@ Without this list, the server would make the new pods of such a ring mount a key
 not start.
 """
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Callable

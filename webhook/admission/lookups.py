@@ -1,13 +1,11 @@
 """Define the results of looking up one namespace. Unlike `namespaces`, this does not import the API client."""
 
-from __future__ import annotations
-
 from concurrent.futures import Future
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from webhook.inject.namespaces import Namespace
 
-LookupResult: TypeAlias = Literal["found", "absent", "failed"]
+type LookupResult = Literal["found", "absent", "failed"]
 LOOKUP_RESULTS: dict[LookupResult, str] = {
     "found": "It exists.",
     "absent": "It does not exist.",

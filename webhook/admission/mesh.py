@@ -3,8 +3,6 @@
 A proxy accepts every connection, even if nothing listens behind it (testbed/admission.md#service-meshes).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

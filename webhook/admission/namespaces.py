@@ -4,8 +4,6 @@ Reviews are served from memory. A direct lookup is needed in only two cases: the
 not delivered it, or its cached labels must be stale because the API server would not have sent the review.
 """
 
-from __future__ import annotations
-
 import math
 import threading
 import time

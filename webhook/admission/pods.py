@@ -1,7 +1,5 @@
 """Review a pod when it is created, and respond with the patch that injects it."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 from typing import Any
 

@@ -3,8 +3,6 @@
 A probe or a hook has to check replication, which only its author knows, so it counts if the user vouches for it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import Enum, auto

@@ -1,7 +1,5 @@
 """Parse and validate the request of an AdmissionReview (`admission.k8s.io/v1`)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass

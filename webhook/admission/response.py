@@ -4,8 +4,6 @@ The API server checks responses strictly (testbed/admission.md#responses): the u
 the request, and patch and patchType must appear together.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from http import HTTPStatus
 from typing import Any

@@ -1,7 +1,5 @@
 """Warn about a probe of the user's that gives up before a pod with habitat.sh/wait-for-ring does."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Mapping
 from typing import Any

@@ -8,8 +8,6 @@ A refusal should end with a change of a pod, because only that wakes the Statefu
 retries back off to 1,000 seconds. The functions of this module do no I/O.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Find where the pods of a workload keep their data, and warn about workloads that endanger it there."""
 
-from __future__ import annotations
-
 import posixpath
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass

@@ -6,8 +6,6 @@ the engine's own. The command line runs them on files, too, where a field outsid
 and where the API server has not filled in its defaults.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass

@@ -4,22 +4,16 @@ The engine refuses oversized pods up front, and takes linear time for all others
 review cannot block the others. The engine is pure, so it can be interrupted anywhere.
 """
 
-from __future__ import annotations
-
 import ctypes
 import threading
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import ParamSpec, TypeVar
 
 MAX_CPU_SECONDS = 1.0
 """The CPU time that a review may use. This is many times what the largest pods take."""
 
 _CHECK_INTERVAL_SECONDS = 0.25
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 
 class CpuLimitError(Exception):
@@ -54,7 +48,7 @@ class CpuWatchdog:
     def stop(self) -> None:
         self._stopped.set()
 
-    def run(self, work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
+    def run[**P, T](self, work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
         """Call `work` and return its result. Raises CpuLimitError if it takes too long."""
         thread = threading.get_ident()
         review = self._running[thread] = _RunningReview()

@@ -4,8 +4,6 @@ A workload is refused only for problems that the request introduces. If the prob
 warning instead, so that the webhook never blocks a repair.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Hand an error to click, which prints it and exits."""
 
-from __future__ import annotations
-
 import click
 
 from webhook.common.text import escaped_lines

@@ -1,7 +1,5 @@
 """Base classes for commands and groups, which add lazy imports and support for running as a kubectl plugin."""
 
-from __future__ import annotations
-
 import pkgutil
 import re
 from collections.abc import Mapping

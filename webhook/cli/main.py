@@ -1,7 +1,5 @@
 """The command line `habitat-webhook`, which kubectl also runs as its plugin `kubectl habitat`."""
 
-from __future__ import annotations
-
 import errno
 import os
 import sys

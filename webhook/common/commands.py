@@ -4,8 +4,6 @@ An administrator runs them with more permissions than the team that has chosen t
 validate every name: that of an owner, or one in an annotation, can be any text.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Sequence

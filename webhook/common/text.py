@@ -3,8 +3,6 @@
 Text from users is shortened and escaped here, so that it cannot break a line of output or control a terminal.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from difflib import get_close_matches
 

@@ -1,7 +1,5 @@
 """Put the ring controller together from the core and the features that are on. No other module decides that."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any

@@ -3,8 +3,6 @@
 Standby processes watch the same objects but write nothing, so that they can take over immediately.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Declare the metrics of the features, on or off. Only those of `group_metrics` name a namespace, ring, or pod."""
 
-from __future__ import annotations
-
 from webhook.controller.core.metrics import SECONDS, CoreMetrics
 from webhook.controller.reporting import group_metrics
 from webhook.rings.messages import MessageKind

@@ -1,7 +1,5 @@
 """Report the writes that the API server refuses as Events, and report when a refusal has ended."""
 
-from __future__ import annotations
-
 import threading
 import time
 from collections import Counter

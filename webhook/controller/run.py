@@ -1,7 +1,5 @@
 """Build the controllers, and run them until SIGTERM or SIGINT."""
 
-from __future__ import annotations
-
 import os
 import socket
 import uuid

@@ -1,7 +1,5 @@
 """The settings of `habitat-webhook controller`. Each field is also a flag and an environment variable."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import dataclass, replace
 from datetime import timedelta

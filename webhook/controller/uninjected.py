@@ -5,8 +5,6 @@ our labels notes where such pods are, and each check reads only those namespaces
 same pass also reports the pods that `missing_shell` finds.
 """
 
-from __future__ import annotations
-
 import math
 import threading
 from collections.abc import Iterable, Iterator

@@ -5,8 +5,6 @@ _permissions.tpl). Each entry is put to the API server as a SubjectAccessReview,
 which authorizer has taken a permission away.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor

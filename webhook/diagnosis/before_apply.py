@@ -1,7 +1,5 @@
 """Say about a manifest what the webhook and `status` would say once it is applied, for `inject` and `explain`."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from webhook.admission.warnings import ReviewedWorkload

@@ -1,12 +1,10 @@
 """Examine the certificates of an installation: the CA, the webhook's certificate, and the caBundles that trust it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 import click
 from cryptography import x509
@@ -28,7 +26,6 @@ from webhook.diagnosis.queries import server_time
 
 VERSION = 1
 
-T = TypeVar("T")
 
 _RENEWAL_GRACE = timedelta(hours=1)
 """How late a renewal may be before it is reported as overdue."""
@@ -127,7 +124,7 @@ def _examine_foreign_leaf(
     return serving
 
 
-def _decode_secret(
+def _decode_secret[T](
     stored: SecretContent | None,
     decode: Callable[[Mapping[str, bytes]], T],
     missing: Finding,

@@ -1,7 +1,5 @@
 """Report how far workloads lag behind their Builder channel, from the status that the controller wrote on them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

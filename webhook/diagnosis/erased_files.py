@@ -1,7 +1,5 @@
 """Recognize the hardened pods of version 0.6.0, whose launch script can lose the service's files."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

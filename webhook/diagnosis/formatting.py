@@ -1,7 +1,5 @@
 """Format findings as text and as JSON, so that `check`, `doctor`, `status` and `certs status` all look the same."""
 
-from __future__ import annotations
-
 import textwrap
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Sequence

@@ -3,8 +3,6 @@
 No admission review warns about that, since the workload itself is not edited.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from itertools import pairwise
 from typing import Any

@@ -1,7 +1,5 @@
 """Read collections, namespaces and the current time from a cluster. Failed requests raise ApiError."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import UTC, datetime
 from typing import Any

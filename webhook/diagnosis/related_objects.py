@@ -4,8 +4,6 @@ An object is unknown, and causes no finding, if the files do not have it, have i
 API server would refuse, or have it in a form that another tool completes.
 """
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import re

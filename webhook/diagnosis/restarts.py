@@ -4,8 +4,6 @@ An obstacle is a clause for the user that says why a restart does not help and w
 is no obstacle.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime

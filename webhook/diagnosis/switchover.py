@@ -1,7 +1,5 @@
 """Decide whether a switchover can be requested, and how one has ended. This module does no I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime

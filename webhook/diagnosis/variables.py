@@ -4,8 +4,6 @@ The kubelet reads `envFrom` and then `env`, and the last definition wins. It ski
 key is missing (kubernetes/kubernetes, pkg/kubelet/kubelet_pods.go, `makeEnvironmentVariables`).
 """
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field

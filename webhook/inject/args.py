@@ -5,8 +5,6 @@ container's `command` is never changed. If the container has no args, only flags
 entrypoint then inserts its own package before them. An explicit package always follows `run`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Limit the size of pods. The time and memory that an injection takes are linear in this size."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -4,8 +4,6 @@ It escapes each text, checks each boolean and number, and fills in the template 
 `inject/annotations/config_from_env.py`.
 """
 
-from __future__ import annotations
-
 from webhook.inject.annotations.config_from_env import MAX_TYPED_LENGTH, TYPES
 from webhook.inject.annotations.consistency import config_variable
 from webhook.inject.annotations.variables import MAX_STRING_BYTES

@@ -5,8 +5,6 @@ source a pod has. The name of the volume's current folder does, because it is th
 (testbed/supervisor.md#kubelet). The script reports these names in its termination message.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

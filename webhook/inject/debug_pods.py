@@ -4,8 +4,6 @@ A copy has the annotations of its original, but not the labels, so that no Servi
 instead of the Supervisor.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

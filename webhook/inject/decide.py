@@ -24,8 +24,6 @@
 The last seven need the containers, so `engine.py` decides them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -4,8 +4,6 @@ The checks do not know which values are defaults. If a pod is refused, it is tri
 with as many as possible. This works for every option and every check, including future ones.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 

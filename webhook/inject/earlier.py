@@ -1,7 +1,5 @@
 """The choices of an earlier injection that a new one keeps, whatever other webhooks have done to the pod since."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from types import MappingProxyType
 from typing import Any, NamedTuple

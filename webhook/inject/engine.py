@@ -1,7 +1,5 @@
 """Inject one pod: decide, find the target container, resolve its settings, write the operations, and test them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any

@@ -3,8 +3,6 @@
 See testbed/supervisor.md#environment.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from ipaddress import ip_address
 from typing import Any

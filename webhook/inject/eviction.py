@@ -5,8 +5,6 @@ annotation of the pod lists the volume (kubernetes/autoscaler, cluster-autoscale
 `HasBlockingLocalStorage`). GKE and AKS turn that off, so omitting a volume from the list is no reliable protection.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -5,8 +5,6 @@ Files are copied, because the Supervisor changes their owner, which is not possi
 (testbed/supervisor.md#users). With `config-update: rollout`, the configuration is copied, too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -13,8 +13,6 @@ These rules follow from observations (testbed/supervisor.md#users):
 | a volume for data, or a group that is not 0 | fsGroup, unless the pod sets it |
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 

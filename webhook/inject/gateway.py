@@ -4,8 +4,6 @@ Every conflict is a problem of that annotation, so a default that would break a 
 See testbed/supervisor.md#gateway.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """Write the scripts of probes that query the gateway from inside the container (testbed/supervisor.md#gateway)."""
 
-from __future__ import annotations
-
 import re
 
 from webhook.inject.scripts import Script

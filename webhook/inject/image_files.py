@@ -4,8 +4,6 @@ Injected emptyDirs hide the image's files, so an init container copies them once
 of the launch script removes what would keep the service from starting there (`scripts/launch-clean.sh`).
 """
 
-from __future__ import annotations
-
 import posixpath
 from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple

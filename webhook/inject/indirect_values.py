@@ -3,8 +3,6 @@
 Each value is checked in addition to the option's own value. It can therefore violate a rule, but never satisfy one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Build and add the injected init containers. They use the application's image, which the node needs anyway."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

@@ -4,8 +4,6 @@ The record of the injection has the answer. Pods from before 0.11.0 lack it ther
 edited or copied. These are recognized by commands that all of those releases have written.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from typing import Any

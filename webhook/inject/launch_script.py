@@ -11,8 +11,6 @@ The pod carries `scripts/launch.sh` in an annotation, which the kubelet projects
 | `config_script.py` | with `habitat.sh/config-from-env` |
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any

@@ -11,8 +11,6 @@ Two kinds of pods get a script instead (`shutdown.py`). After the sleep, a pod o
 handing over, and a pod that asks for time to stop then stops its service.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from functools import partial

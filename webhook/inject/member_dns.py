@@ -5,8 +5,6 @@ Templates name a member by `sys.hostname`, such as etcd-0, but DNS knows it only
 namespace or cluster, so the webhook adds it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

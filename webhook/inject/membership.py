@@ -5,8 +5,6 @@ second. A ConfigMap would take about a minute (testbed/supervisor.md#kubelet). T
 because a subPath is never updated.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Recognize pods whose incoming connections pass through the proxy of a service mesh."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """The labels of a Namespace, and the defaults that its annotations set for its pods."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Self

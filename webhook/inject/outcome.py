@@ -1,7 +1,5 @@
 """The result of an injection, and the message for a pod that is refused."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from webhook.common.names.keys import PREFIX

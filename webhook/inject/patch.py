@@ -1,7 +1,5 @@
 """Build RFC 6902 operations, using only `add` and `replace`, and verify them on a copy of the pod."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from operator import itemgetter
 from typing import Any
@@ -109,7 +107,7 @@ def covers(existing: Any, desired: Any) -> bool:
         )
     if isinstance(desired, list):
         same_length = isinstance(existing, list) and len(existing) == len(desired)
-        return same_length and all(map(covers, existing, desired))
+        return same_length and all(map(covers, existing, desired, strict=True))
     return bool(existing == desired)
 
 

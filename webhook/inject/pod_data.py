@@ -13,8 +13,6 @@ A manifest rarely proves either. So the answer depends on what a wrong guess cos
 README.md in this folder has the answers for each kind of pod.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Warn about fields of the pod that affect the Supervisor in unexpected ways."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

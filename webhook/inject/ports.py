@@ -1,7 +1,5 @@
 """Add the Supervisor's ports to the container: gossip over UDP and TCP, and the HTTP gateway."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

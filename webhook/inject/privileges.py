@@ -1,7 +1,5 @@
 """Derive from a container's capabilities whether its Supervisor starts the service as another user."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -8,8 +8,6 @@ of the user's that would kill a waiting pod.
 `host` is never set, because the Pod Security Standard `baseline` forbids it since Kubernetes 1.34.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Mapping
 from ipaddress import ip_address

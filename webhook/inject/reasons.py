@@ -1,7 +1,5 @@
 """The reasons why a pod was or was not injected. Every reason code is declared here."""
 
-from __future__ import annotations
-
 from enum import Enum
 from typing import Self
 

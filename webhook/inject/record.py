@@ -4,8 +4,6 @@ It has no influence on which pods are injected, because copies of live pods have
 does a second injection (`reinject.py`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from itertools import zip_longest

@@ -16,8 +16,6 @@ injection into the original pod would write.
 Comparing these three also shows whether anything has to change. No list of settings has to be kept for that.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any

@@ -4,8 +4,6 @@ A Supervisor cannot know whether it is the first of its group. So the controller
 annotation of the pod (`webhook.rings.core.awaited`), and `scripts/launch-wait.sh` waits until the census has them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

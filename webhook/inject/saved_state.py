@@ -4,8 +4,6 @@ The step has three forms, whose comments have the reasons: `launch-new-member.sh
 `launch-keep-applied.sh` in `scripts`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import cache
 from typing import Any

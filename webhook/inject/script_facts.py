@@ -1,7 +1,5 @@
 """Describe what an injected script does, for the record of its pod."""
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 from zlib import crc32
 

@@ -10,8 +10,6 @@ A hardened pod gets all scripts with an assumed shell, too, because each exporte
 (testbed/supervisor.md#images).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from enum import Enum
 from itertools import pairwise

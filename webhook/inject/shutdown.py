@@ -4,8 +4,6 @@ The script that stops the service keeps no part of the grace period free: the ku
 after SIGTERM, in which the Supervisor leaves its ring.
 """
 
-from __future__ import annotations
-
 from webhook.inject.scripts import Script
 
 UNRESPONSIVE_SECONDS = 10

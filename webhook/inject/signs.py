@@ -1,7 +1,5 @@
 """Read from a container whether its image starts a Supervisor. The webhook cannot look into the image itself."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from operator import itemgetter

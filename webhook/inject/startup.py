@@ -10,8 +10,6 @@ It runs in the image's shell, because a `tcpSocket` probe cannot give up on an o
 make Ready depend on the controller.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 

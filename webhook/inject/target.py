@@ -1,7 +1,5 @@
 """Find the container that runs the Supervisor (docs/what-is-injected.md)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 

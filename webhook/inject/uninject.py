@@ -5,8 +5,6 @@ volumes and the init container have names that are reserved for the webhook, so 
 injected action of a hook or a probe that has got a second one, because the API server accepts only one.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace

@@ -4,8 +4,6 @@ Only a pod with the marker of `habitat-webhook new` gets this step, so that no w
 init container, because that would need its own resources, securityContext, and image in every later edit.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

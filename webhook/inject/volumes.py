@@ -4,8 +4,6 @@ The user's own volumes and mounts are never overwritten. If a name or a path is 
 the content is the same.
 """
 
-from __future__ import annotations
-
 import posixpath
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Find workloads in a document, the pod template in each of them, and the annotations outside that template."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import cached_property

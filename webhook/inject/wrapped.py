@@ -5,8 +5,6 @@ identifies the command line that the injection left behind. If the container's w
 wrapper. The new injection then works on the container as it was, and the wrapper is put back afterward.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Mapping, Sequence

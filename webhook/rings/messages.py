@@ -1,7 +1,5 @@
 """Describe the messages to Supervisors, and decide when one may be sent again."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum

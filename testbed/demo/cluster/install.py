@@ -7,8 +7,6 @@ webhook has a development certificate. The shipped permissions for certificates 
 webhook configuration `habitat-webhook`, which may be in use there.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Run the webhook and the controller as processes, each with only the permissions of its ServiceAccount."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass
 from pathlib import Path

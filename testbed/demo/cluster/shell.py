@@ -1,7 +1,5 @@
 """Provide `kubectl`, `kubectl habitat` and `habitat-webhook` from this checkout, for the user's shell and the demo."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

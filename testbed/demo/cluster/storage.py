@@ -1,7 +1,5 @@
 """Stand in for the storage that a real cluster has: the mounted policy, and volumes for claims."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Provide the cluster in which the demo runs: its own control plane, or an existing cluster."""
 
-from __future__ import annotations
-
 import contextlib
 import ipaddress
 import json

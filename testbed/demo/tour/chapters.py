@@ -1,7 +1,5 @@
 """Run the chapters of the tour on a real API server. Each raises TaskError if the result is not what its text says."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Describe the scene's web Deployment, and what the webhook has added to one of its pods."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """Drop each condition of the modules in catalogue.yaml in turn, and list those that no test notices."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 from collections.abc import Mapping

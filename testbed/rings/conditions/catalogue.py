@@ -1,7 +1,5 @@
 """Read which modules are checked, by which tests, and which of their conditions are redundant."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Run tests once, and then again without each condition, in a fork that has all imports already."""
 
-from __future__ import annotations
-
 import multiprocessing
 import os
 import signal

@@ -1,7 +1,5 @@
 """Find the conditions of a module, and change the code of its loaded functions."""
 
-from __future__ import annotations
-
 import ast
 import copy
 import gc

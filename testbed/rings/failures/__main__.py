@@ -1,7 +1,5 @@
 """Play the table of single failures. The exit code is 1 if `status` breaks a promise, or the record is outdated."""
 
-from __future__ import annotations
-
 import argparse
 import multiprocessing
 import sys

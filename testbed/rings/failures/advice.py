@@ -1,7 +1,5 @@
 """Find the commands in the errors of `status`, and run them as a person would."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Declare the rows and the columns of the table: what fails, and in which group."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import NamedTuple

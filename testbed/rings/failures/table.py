@@ -1,7 +1,5 @@
 """Judge the cells of the table, by themselves and against the recorded ones, and store them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import asdict
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Play one cell of the table, and measure what clients get and what `status` says."""
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from contextlib import closing

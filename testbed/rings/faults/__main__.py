@@ -1,7 +1,5 @@
 """Check many histories, or tell the story of one. The exit code is 1 if a rule is broken."""
 
-from __future__ import annotations
-
 import argparse
 import multiprocessing
 import sys

@@ -1,7 +1,5 @@
 """Carry out the steps of a history in a cluster."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Hashable
 from functools import partial

@@ -1,7 +1,5 @@
 """Write to a group and read from it: through its leader's Service, and with a client beside each pod."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from itertools import combinations, count
 

@@ -1,7 +1,5 @@
 """Record what the steps of a history lead to, such as a deleted pod or a vacant Lease, as further faults."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from testbed.rings.faults.clients import WRITE_SECONDS, member_of

@@ -1,7 +1,5 @@
 """Declare what the judge knows about a run: what clients saw, and which faults happened. Times are in seconds."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Generate a group, and the faults, operations, and edits that it meets, from a seed."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from random import Random

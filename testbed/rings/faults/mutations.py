@@ -4,8 +4,6 @@
 derive from the source. An entry that no history catches needs a reason in `survives`.
 """
 
-from __future__ import annotations
-
 import argparse
 import ast
 import copy

@@ -1,7 +1,5 @@
 """Do what the manual asks of a person. That depends on what has happened, and never on what the controller says."""
 
-from __future__ import annotations
-
 from testbed.rings.faults.clients import member_of
 from testbed.rings.faults.facts import Facts
 from testbed.rings.faults.safety import HOLD_SECONDS, RESTARTS, UNMANAGED, UNREACHABLE

@@ -1,7 +1,5 @@
 """Check what users see besides their data: the labels, the Events, and a group that comes to rest."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from testbed.rings.faults.clients import STABLE_SECONDS, Clients, member_of

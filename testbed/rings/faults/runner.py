@@ -1,7 +1,5 @@
 """Play a history, and shrink one that breaks a rule."""
 
-from __future__ import annotations
-
 import gc
 import os
 import sys

@@ -4,8 +4,6 @@ A fault explains something only if it is of the right kind, has hit the member i
 right time. This module knows nothing of the controller, and its times are those of the manual.
 """
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 from testbed.rings.faults.facts import Copy, Facts, Fault, Loss, Member, Overlap

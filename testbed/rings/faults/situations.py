@@ -3,8 +3,6 @@
 Add one when a mutation survives. The usual rules apply; `serves` adds what the manual promises during the fault.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any

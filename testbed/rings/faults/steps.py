@@ -1,7 +1,5 @@
 """Declare the steps of which histories consist. `actions` carries them out."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from enum import StrEnum
 

@@ -1,7 +1,5 @@
 """Describe a history and its run for a person."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
 
 from testbed.rings.faults.clients import Clients

@@ -1,7 +1,5 @@
 """Name the rules, and the exemptions from them that docs/leaders.md states."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass, field
 from enum import Enum, StrEnum

@@ -1,7 +1,5 @@
 """Simulate an API server that stores pods, claims, Events, and the objects of the controllers."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Build Supervisors, reports, and clients for tests of rounds. The Supervisor in pod N has the member id "idN"."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping
 
 import orjson

@@ -1,7 +1,5 @@
 """Simulate a cluster in which nodes, controllers, and the API server can fail."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial

@@ -1,7 +1,5 @@
 """Simulate a controller's connections to pods: those that time out or are rejected, and the idle ones to members."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass, field
 from functools import partial

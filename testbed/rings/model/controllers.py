@@ -1,7 +1,5 @@
 """Run the real ring controller and its election as a process on a simulated node, with the settings of the chart."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import replace
 from functools import cache, partial

@@ -1,7 +1,5 @@
 """Check that the rings of a cluster are apart and whole, and that each follows one leader."""
 
-from __future__ import annotations
-
 from testbed.rings.model.cluster import Cluster
 from testbed.rings.model.kubelet import Pod
 from testbed.supervisor.running.supervisor import Supervisor

@@ -1,7 +1,5 @@
 """Connect the simulated kubelets to the API server in memory, and provide the network between their nodes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from enum import StrEnum

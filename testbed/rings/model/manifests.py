@@ -1,7 +1,5 @@
 """Run `new` and the engine, so that the model's workloads have the probes, budgets, and replication that users get."""
 
-from __future__ import annotations
-
 import tomllib
 from collections.abc import Mapping
 from dataclasses import dataclass, replace

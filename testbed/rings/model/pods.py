@@ -1,7 +1,5 @@
 """Build numbered RingPods for unit tests."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 from testbed.samples.ring_pods import with_fields

@@ -1,7 +1,5 @@
 """Replace the clock, the work queues, and the watches of a controller by ones that run in virtual time."""
 
-from __future__ import annotations
-
 import contextlib
 import sys
 from collections.abc import Callable, Iterator

@@ -4,8 +4,6 @@ A task is a greenlet, which only keeps its stack: either the clock or one task r
 See https://greenlet.readthedocs.io/en/stable/switching.html.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from greenlet import getcurrent, greenlet

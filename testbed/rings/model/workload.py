@@ -1,7 +1,5 @@
 """Simulate the Kubernetes controllers of one workload: its Deployment or StatefulSet, the scheduler, and evictions."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """Cause incidents, and require that each alert arrives once at the right receiver, and is resolved."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import time

@@ -3,8 +3,6 @@
 The labels are those of the role `pod` (prometheus/prometheus, discovery/kubernetes/pod.go, `buildPod`).
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import re

@@ -4,8 +4,6 @@ See prometheus-operator/prometheus-operator 0.93: `generatePodMonitorConfig` in 
 `AddAlertmanagerConfigs` and `namespaceEnforcer` in pkg/alertmanager/amcfg.go.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Run Debian's Prometheus and Alertmanager on loopback, and a receiver that records what they deliver."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import re

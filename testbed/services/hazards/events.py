@@ -1,7 +1,5 @@
 """Read the Events of the ring controller."""
 
-from __future__ import annotations
-
 from testbed.node.pods import Manifest
 from testbed.services.results import report
 from testbed.services.scenario import Run

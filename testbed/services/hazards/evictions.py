@@ -1,7 +1,5 @@
 """Test that `status`, an Event, and an alert report a Deployment whose pods are evicted before they are Ready."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import math

@@ -1,7 +1,5 @@
 """Remove the leader of a group whose followers have never been Ready, because they still copy or are passive."""
 
-from __future__ import annotations
-
 import functools
 import time
 import uuid

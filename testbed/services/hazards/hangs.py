@@ -1,7 +1,5 @@
 """Stop the Supervisor of a leader for good, while its service runs on. Each pod has a client of its own."""
 
-from __future__ import annotations
-
 import functools
 import re
 import signal

@@ -1,7 +1,5 @@
 """Test that `status` reports a controller that is down, and none that is being upgraded."""
 
-from __future__ import annotations
-
 import os
 import time
 from concurrent.futures import ThreadPoolExecutor

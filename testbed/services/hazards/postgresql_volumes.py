@@ -1,7 +1,5 @@
 """Test that a PostgreSQL leader is replaced if its volume stores nothing, and never if it is only slow or idle."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import os

@@ -1,7 +1,5 @@
 """Test that a Redis leader is replaced if its volume stores nothing, and never because it loads or is copied."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import os

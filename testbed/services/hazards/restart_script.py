@@ -1,7 +1,5 @@
 """Test that PostgreSQL as root keeps its commits when its leader restarts while no controller runs."""
 
-from __future__ import annotations
-
 from testbed.services import postgresql
 from testbed.services.evidence import gateway_token
 from testbed.services.group import Group

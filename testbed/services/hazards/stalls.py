@@ -1,7 +1,5 @@
 """Stop all programs on the leader's worker, and follow the advice of `status` for a group that then waits."""
 
-from __future__ import annotations
-
 import functools
 import os
 import re

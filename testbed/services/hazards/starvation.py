@@ -1,7 +1,5 @@
 """Test that databases that are only slow are not restarted."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import os

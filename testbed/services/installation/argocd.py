@@ -4,8 +4,6 @@ The program `argocd` takes its role from ARGOCD_BINARY_NAME (argoproj/argo-cd, c
 ones that accept every field.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

@@ -1,7 +1,5 @@
 """Test an installation that is limited to some namespaces, or to the core."""
 
-from __future__ import annotations
-
 import contextlib
 import dataclasses
 import json

@@ -1,7 +1,5 @@
 """Make a new installation do everything that it can, and compare the API server's audit log with its roles."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import http.client

@@ -1,7 +1,5 @@
 """Run the Deployment of the README, and follow the README from top to bottom."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Install the product with Argo CD as the manual says, and repair a bad upgrade by the runbook, also under Helm 4."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import shutil

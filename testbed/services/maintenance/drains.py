@@ -1,7 +1,5 @@
 """Drain the node of both leaders with and without our own pods, and follow the procedures of the manual."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import json

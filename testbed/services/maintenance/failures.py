@@ -1,7 +1,5 @@
 """Let the node of both leaders die, be cut off, or shut down gracefully."""
 
-from __future__ import annotations
-
 import functools
 import time
 

@@ -1,7 +1,5 @@
 """Drain all workers at once, as a node pool with a large surge does, and drain the node of a broken pod."""
 
-from __future__ import annotations
-
 import contextlib
 import time
 from collections.abc import Iterator, Sequence

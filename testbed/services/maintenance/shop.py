@@ -1,7 +1,5 @@
 """Run ten pods in one ring: two web servers, two proxies, Redis, and PostgreSQL. Each service has a client."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import time

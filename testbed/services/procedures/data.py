@@ -1,7 +1,5 @@
 """Back up and restore Redis and a plain volume, and change a Redis that has data. `orders` does so for PostgreSQL."""
 
-from __future__ import annotations
-
 import signal
 
 from testbed.manual import backups

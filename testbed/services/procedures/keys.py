@@ -1,7 +1,5 @@
 """Change the key of a ring that has a Redis on claims, and try to join it with the old key and with the new one."""
 
-from __future__ import annotations
-
 import contextlib
 import time
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Provide what the examples of the manual assume: a namespace with storage, and workloads from `new`."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """Run as the entrypoint of the image, with the arguments and the environment of an exported image's /init.sh."""
 
-from __future__ import annotations
-
 import os
 import signal
 import socket

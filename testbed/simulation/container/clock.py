@@ -1,7 +1,5 @@
 """Let the calls of the model wait for the network without blocking its other calls or its gateway."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import threading

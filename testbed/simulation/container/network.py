@@ -3,8 +3,6 @@
 The messages are pickled and not authenticated, so this is only for the closed network of `testbed.node.cluster`.
 """
 
-from __future__ import annotations
-
 import contextlib
 import pickle
 import socket

@@ -1,7 +1,5 @@
 """Run Redis in the role that the model gives its service, as a package with a `reconfigure` hook does."""
 
-from __future__ import annotations
-
 import subprocess
 import time
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Model what a service gets of its group's rumors (testbed/supervisor.md#applied-configuration)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 

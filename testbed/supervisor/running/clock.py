@@ -1,7 +1,5 @@
 """Provide virtual time, in which scheduled calls run in order and nothing sleeps."""
 
-from __future__ import annotations
-
 import heapq
 from collections.abc import Callable
 from itertools import count

@@ -1,7 +1,5 @@
 """Model the elections of a service group, by the rules of real Supervisors (testbed/supervisor.md)."""
 
-from __future__ import annotations
-
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, replace
 from enum import IntEnum

@@ -6,8 +6,6 @@ commits. A primary that is cut off never steps down, but no follower confirms it
 over a later history that all other members have.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Hashable, Mapping
 from enum import Enum, auto

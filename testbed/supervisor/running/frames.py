@@ -1,7 +1,5 @@
 """Read what arrives at a Supervisor's gossip port (testbed/supervisor.md#gossip), independently of the product."""
 
-from __future__ import annotations
-
 import functools
 import tomllib
 from dataclasses import dataclass, replace
@@ -43,7 +41,7 @@ def read(frame: bytes, key: bytes | None) -> ParsedRumor | None:
         if key is not None:
             payload = SecretBox(key).decrypt(payload, _bytes(wire, 2))
         rumor = _rumor(payload)
-    except (CryptoError, IndexError, KeyError, TypeError, ValueError):
+    except CryptoError, IndexError, KeyError, TypeError, ValueError:
         return None
     return replace(rumor) if isinstance(rumor, AppliedEntry) else rumor  # AppliedCensus compares entries by identity.
 

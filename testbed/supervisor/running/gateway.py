@@ -3,8 +3,6 @@
 They show the state at the last run of the main loop, up to a second ago.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from typing import Any
 

@@ -13,8 +13,6 @@ The model includes each behavior that can break a ring:
 Unlike real messages, those of the model take no time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from random import Random

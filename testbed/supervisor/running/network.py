@@ -1,7 +1,5 @@
 """Connect the Supervisors of one process. A message from one to another is a method call."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 
 from testbed.supervisor.running.supervisor import Supervisor

@@ -1,7 +1,5 @@
 """Parse a peers file as a Supervisor does (testbed/supervisor.md#peers)."""
 
-from __future__ import annotations
-
 from ipaddress import IPv4Address
 
 GOSSIP_PORT = 9638

@@ -1,7 +1,5 @@
 """Run a kubelet's probes against a simulated service, which opens all ports of its container."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Model what a Supervisor saves below /hab/sup, and loads when it starts (testbed/supervisor.md#saved-state)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 

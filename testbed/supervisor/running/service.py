@@ -13,8 +13,6 @@ has by a copy of the leader's data, even if the leader has none. A member whose 
 copies nothing, and fails its readiness probe. The followers of such a leader stay connected.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass, field, replace

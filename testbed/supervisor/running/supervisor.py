@@ -15,8 +15,6 @@ The model includes each behavior that can break a ring:
 - `first` of a bind is the leader, or else the lowest member id that was ever seen in the group, alive or not.
 """
 
-from __future__ import annotations
-
 import contextlib
 import tomllib
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping

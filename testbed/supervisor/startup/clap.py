@@ -1,7 +1,5 @@
 """Parse the arguments of `hab sup run` as clap 4 does (observed with clap_builder 4.6.6)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from testbed.supervisor.startup.flags import BY_LONG, BY_SHORT, FLAGS, IDENT, Flag

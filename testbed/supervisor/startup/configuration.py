@@ -1,7 +1,5 @@
 """Model how a service gets its configuration, its files, and its ring key (testbed/supervisor.md)."""
 
-from __future__ import annotations
-
 import json
 import re
 import tomllib

@@ -5,8 +5,6 @@ replaced if NAME is defined, and kept otherwise. `$$` becomes `$`, and anything 
 refer to envFrom and to the variables before it. The command and args can refer to all variables.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any

@@ -6,8 +6,6 @@ emptyDir with mode 0777. The container runtime creates the directories that lead
 0755.
 """
 
-from __future__ import annotations
-
 import posixpath
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ The sources are testbed/supervisor.md#command-line, and the argument definitions
 and cli_v4/utils.rs.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Literal
 

@@ -1,7 +1,5 @@
 """Model the responses of the Supervisor's HTTP gateway, and the kubelet's probes (testbed/supervisor.md#gateway)."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Mapping
 from dataclasses import dataclass, field

@@ -3,8 +3,6 @@
 testbed/supervisor.md describes the behavior that is modeled here.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

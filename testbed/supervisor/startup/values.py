@@ -3,8 +3,6 @@
 Each parser returns the value or raises `BadValueError`, which clap reports as a usage error with exit status 2.
 """
 
-from __future__ import annotations
-
 import ipaddress
 import re
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """The possible results of starting a container that should run a Supervisor."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

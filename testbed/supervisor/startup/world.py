@@ -3,8 +3,6 @@
 All values are fixed, so that the same pod always gets the same verdict.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Build policies from a few lines of YAML, and inject pods with them."""
 
-from __future__ import annotations
-
 import textwrap
 from typing import Any
 

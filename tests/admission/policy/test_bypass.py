@@ -1,7 +1,5 @@
 """A rule applies to what the Supervisor gets, however the pod sets it: by variables, wrappers, files or a record."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """`habitat-webhook policy check`, `explain` and `test`."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Rules about options that envFrom can set, whose variables are not known at admission."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

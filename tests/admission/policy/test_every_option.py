@@ -3,8 +3,6 @@
 The cases are derived from the declarations of the options. Where a rule does not hold, `policy check` must say so.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """A policy limits the channels that workloads follow, at admission and on the command line."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Warnings about rules that are valid, but do less than they seem to."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.admission.policy.helpers import policy

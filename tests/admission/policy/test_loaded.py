@@ -1,7 +1,5 @@
 """The policy is reloaded when its file changes, and the last valid one stays in force."""
 
-from __future__ import annotations
-
 import errno
 from pathlib import Path
 from unittest.mock import Mock

@@ -1,8 +1,6 @@
 # ruff: noqa: E501 - a row of a table is one line
 """Which rules of a policy match a pod."""
 
-from __future__ import annotations
-
 from itertools import product
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The precedence of each pair of sources, as in the table of docs/reference/policy.md."""
 
-from __future__ import annotations
-
 import itertools
 import json
 from typing import Any

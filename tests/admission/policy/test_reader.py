@@ -1,7 +1,5 @@
 """Invalid policies are refused with the line and column of every problem, in bounded time and memory."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """What the rules of a policy do to a pod: order, demands, actions."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

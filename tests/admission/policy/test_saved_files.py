@@ -1,7 +1,5 @@
 """Policies as people, Windows and editors save them, and inside their ConfigMap."""
 
-from __future__ import annotations
-
 import gzip
 import json
 import textwrap

@@ -1,7 +1,5 @@
 """The example policies and their test cases, the JSON Schema, and the ConfigMap that is installed."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Configure an API server that writes an audit log, and presents a client certificate to webhooks."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 

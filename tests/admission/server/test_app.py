@@ -1,7 +1,5 @@
 """Test the Flask application with its test client."""
 
-from __future__ import annotations
-
 import io
 import json
 from concurrent.futures import Future

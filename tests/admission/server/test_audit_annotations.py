@@ -1,7 +1,5 @@
 """Test what the API server's audit log records about pods that a controller creates."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Test that the certificate can be replaced while the server runs, which affects only new handshakes."""
 
-from __future__ import annotations
-
 import contextlib
 import ssl
 from collections.abc import Callable

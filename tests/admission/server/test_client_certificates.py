@@ -1,7 +1,5 @@
 """Test --client-ca, with which only clients that present a certificate are served."""
 
-from __future__ import annotations
-
 import ssl
 from pathlib import Path
 

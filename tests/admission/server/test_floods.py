@@ -1,7 +1,5 @@
 """Test that a pod that floods either port cannot lock out the API server or the kubelet."""
 
-from __future__ import annotations
-
 import contextlib
 import subprocess
 from collections.abc import Iterator
@@ -81,7 +79,6 @@ def test_established_connections_of_one_address_do_not_displace_others(server: W
 @pytest.mark.parametrize("group", ["secp384r1", "secp521r1", "X448", "ffdhe2048", "ffdhe8192"])
 @needs_linux("the command openssl, which is LibreSSL on macOS")
 def test_client_cannot_choose_an_expensive_key_exchange(server: WebhookServer, group: str) -> None:
-    # With Debian's Python 3.11.2, `set_ecdh_curve` accepts only the first two groups.
     command = ["openssl", "s_client", "-connect", f"127.0.0.1:{server.port}", "-groups", group]
     client = subprocess.run(command, input="", capture_output=True, text=True, timeout=TIMEOUT_SECONDS)
     assert "alert handshake failure" in client.stderr

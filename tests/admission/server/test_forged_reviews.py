@@ -1,7 +1,5 @@
 """Test that text in a forged review does no harm. Anyone who can reach the port can send one for any namespace."""
 
-from __future__ import annotations
-
 import contextlib
 import io
 import json

@@ -1,7 +1,5 @@
 """Test how the TLS port speaks HTTP to the API server and to other clients."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import re

@@ -1,7 +1,5 @@
 """Test that SIGHUP toggles debug logging without closing connections."""
 
-from __future__ import annotations
-
 import os
 import signal
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Test that connections take little of the server's memory, whatever their clients send or fail to read."""
 
-from __future__ import annotations
-
 import contextlib
 import re
 from collections.abc import Iterator

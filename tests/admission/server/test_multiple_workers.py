@@ -1,7 +1,5 @@
 """Test several workers behind one port, as with a CPU limit of two or more."""
 
-from __future__ import annotations
-
 import mmap
 import os
 import re

@@ -1,7 +1,5 @@
 """Test the namespace cache of `serve` on a real API server, with its own token, through an outage and a restart."""
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import json

@@ -1,7 +1,5 @@
 """Test what an operator sees: health, metrics and the log."""
 
-from __future__ import annotations
-
 import contextlib
 import http.client
 import itertools

@@ -1,7 +1,5 @@
 """Test `serve --policy`. The file is read at startup and when it is replaced, and an invalid one never takes effect."""
 
-from __future__ import annotations
-
 import json
 from base64 import b64decode
 from pathlib import Path

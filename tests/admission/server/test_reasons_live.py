@@ -4,8 +4,6 @@ The shipped configuration keeps most of these pods away from the webhook. Here i
 webhook itself has to decide.
 """
 
-from __future__ import annotations
-
 import contextlib
 import re
 from collections.abc import Iterator

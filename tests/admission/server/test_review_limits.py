@@ -1,7 +1,5 @@
 """Test that no review can take more than its share of time and memory."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

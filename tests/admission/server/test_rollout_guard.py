@@ -1,7 +1,5 @@
 """The route /guard-rollout: what it reads, that it fails open, and its effect on a real StatefulSet controller."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Iterator

@@ -4,8 +4,6 @@ The test acts as the owner and as the kubelets. It judges each of the guard's de
 and never reads a revision. `KUBERNETES=1.37` selects a controller that deletes pods in another order.
 """
 
-from __future__ import annotations
-
 import json
 import random
 import threading

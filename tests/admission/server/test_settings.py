@@ -1,7 +1,5 @@
 """Test the settings of `habitat-webhook serve`, which can be given as flags or as environment variables."""
 
-from __future__ import annotations
-
 from dataclasses import fields
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Test SIGTERM: the server becomes unready, completes open requests with `Connection: close`, and exits in time."""
 
-from __future__ import annotations
-
 import signal
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Test clients that send slowly, send nothing, or do not read. Others are served meanwhile, and each one times out."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import socket

@@ -1,7 +1,5 @@
 """Test the gunicorn worker, and the application without it."""
 
-from __future__ import annotations
-
 import contextlib
 import http.client
 import json

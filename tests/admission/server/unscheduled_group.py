@@ -1,7 +1,5 @@
 """Operate a StatefulSet on a real API server."""
 
-from __future__ import annotations
-
 import time
 from typing import Any
 

@@ -7,8 +7,6 @@
 `pytest tests/cli/convert --update` rewrites the last two.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any

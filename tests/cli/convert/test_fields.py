@@ -1,7 +1,5 @@
 """Each declared field has a golden file, is documented, and is converted as declared."""
 
-from __future__ import annotations
-
 import html
 import shlex
 from itertools import groupby

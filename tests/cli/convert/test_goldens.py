@@ -1,7 +1,5 @@
 """The output of `habitat-webhook convert` equals its golden files, byte for byte."""
 
-from __future__ import annotations
-
 import pytest
 
 from testbed.installation.manifests import as_text

@@ -1,7 +1,5 @@
 """Test that each code is declared once, has a detector, and has a row in the manual."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 

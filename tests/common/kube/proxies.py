@@ -1,7 +1,5 @@
 """Proxies on loopback: one that understands CONNECT, and one for SOCKS 5."""
 
-from __future__ import annotations
-
 import contextlib
 import select
 import socket

@@ -1,7 +1,5 @@
 """Choosing between a kubeconfig and the ServiceAccount. No message may contain a credential."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from functools import partial
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Authenticating with a kubeconfig. No message may contain a credential."""
 
-from __future__ import annotations
-
 import json
 import sys
 import time

@@ -1,7 +1,5 @@
 """Selecting a cluster from kubeconfigs and connecting to it, as kubectl does."""
 
-from __future__ import annotations
-
 import json
 import os
 from contextlib import closing

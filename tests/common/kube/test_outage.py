@@ -1,7 +1,5 @@
 """Informers, elections and Events survive an outage of the API server. This needs its own control plane."""
 
-from __future__ import annotations
-
 import shutil
 from contextlib import ExitStack, closing
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A list is read in pages that fit into memory, however large its objects are."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import closing
 from pathlib import Path

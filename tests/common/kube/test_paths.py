@@ -1,7 +1,5 @@
 """An untrusted name cannot escape its segment of a path."""
 
-from __future__ import annotations
-
 import contextlib
 from urllib.parse import unquote, urlsplit
 

@@ -1,7 +1,5 @@
 """Credential plugins behave as with kubectl, in a terminal and in a pipe."""
 
-from __future__ import annotations
-
 import json
 import os
 import pty

@@ -1,7 +1,5 @@
 """A kubeconfig, a ServiceAccount and an HTTPS proxy work with the certificates that kubectl accepts."""
 
-from __future__ import annotations
-
 import ssl
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing

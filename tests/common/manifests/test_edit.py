@@ -1,7 +1,5 @@
 """An edit changes only the lines that it must, and the result reads back as the new value."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from functools import partial

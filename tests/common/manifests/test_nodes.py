@@ -1,7 +1,5 @@
 """Splitting and parsing YAML. Input that Kubernetes would refuse is reported with its line and column."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

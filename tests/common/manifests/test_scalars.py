@@ -1,7 +1,5 @@
 """Unquoted scalars resolve as they do in Kubernetes, and written values read back unchanged."""
 
-from __future__ import annotations
-
 import json
 import math
 from pathlib import Path

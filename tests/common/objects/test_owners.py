@@ -1,7 +1,5 @@
 """Test which workload a pod belongs to."""
 
-from __future__ import annotations
-
 import pytest
 
 from webhook.common.objects.owners import ARGO_HASH, DEPLOYMENT_HASH, REVISION_HASH, Workload

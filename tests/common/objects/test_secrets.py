@@ -1,7 +1,5 @@
 """Test that each way in which a pod can use a Secret is found."""
 
-from __future__ import annotations
-
 import pytest
 
 from webhook.common.objects.secrets import secret_names

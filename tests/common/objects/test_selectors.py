@@ -1,7 +1,5 @@
 """Label selectors behave as they do in apimachinery."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

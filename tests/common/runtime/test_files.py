@@ -1,7 +1,5 @@
 """Test that a user's files are replaced atomically."""
 
-from __future__ import annotations
-
 import errno
 import stat
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Test the port for probes, which every pod of a cluster may reach."""
 
-from __future__ import annotations
-
 import contextlib
 import socket
 import urllib.request

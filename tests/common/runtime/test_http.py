@@ -1,7 +1,5 @@
 """Test the HTTP server with a plain WSGI application. tests/admission/server tests floods and slow clients."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import gc

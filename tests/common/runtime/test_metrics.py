@@ -1,7 +1,5 @@
 """Test that metrics are declared completely, and that their series exist from the start."""
 
-from __future__ import annotations
-
 import itertools
 import tomllib
 from collections.abc import Mapping

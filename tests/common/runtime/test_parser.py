@@ -1,7 +1,5 @@
 """Test that the parser treats a request for another protocol as an ordinary one."""
 
-from __future__ import annotations
-
 import pytest
 
 from webhook.common.runtime.http.parser import RequestParser

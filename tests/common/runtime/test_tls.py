@@ -1,7 +1,5 @@
 """Test the loading of certificates without a server. tests/admission/server has the tests with connections."""
 
-from __future__ import annotations
-
 import errno
 import ssl
 from pathlib import Path

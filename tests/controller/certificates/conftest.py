@@ -1,7 +1,5 @@
 """Fixtures for the tests of the certificate reconciler."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.controller.certificates.fake_cluster import FakeCluster, ReconcilerHarness, cluster_with_webhooks

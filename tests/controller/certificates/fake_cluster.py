@@ -1,7 +1,5 @@
 """The certificate reconciler on the stand-in API server, with a fake clock and a history of what was stored."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 from collections import UserDict
 from collections.abc import Callable, Mapping

@@ -9,8 +9,6 @@ Three things do not count as failures: a caBundle that a user changed, until it 
 and the minute after that.
 """
 
-from __future__ import annotations
-
 import functools
 import random
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The thread and the watches of the certificate controller. live/ tests them with a real API server."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from types import SimpleNamespace

@@ -1,7 +1,5 @@
 """The certificate reconciler against an in-memory cluster with a fake clock."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """The output of `certs status`, for the same in-memory cluster that the reconciler is tested on."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """A fake clock that advances only when a test says so."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 

@@ -1,7 +1,5 @@
 """A fake clock for unit tests, and one control plane with a controller for the live tests."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A real control plane, the controller with its shipped permissions, and stand-ins for Builder and a registry."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 from collections.abc import Iterator

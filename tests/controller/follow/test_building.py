@@ -1,7 +1,5 @@
 """A promoted release without an image is built and rolled out, with a real API server and a real registry."""
 
-from __future__ import annotations
-
 import pytest
 
 from testbed.processes.command_line import run

@@ -1,7 +1,5 @@
 """How often Builder is queried, when it is healthy and when it fails."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Iterable, Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The patches that the controller sends, with a fake API client."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 from unittest.mock import Mock
 

@@ -1,7 +1,5 @@
 """A release whose service keeps restarting is rolled back, during its rollout and shortly after it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from types import SimpleNamespace

@@ -1,7 +1,5 @@
 """A controller without --follow does not import the modules of that feature."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

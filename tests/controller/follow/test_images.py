@@ -1,7 +1,5 @@
 """Registries are queried on a separate thread, and namespaces take turns."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Promotions and their failures, on a real API server."""
 
-from __future__ import annotations
-
 import pytest
 
 from testbed.installation import audit

@@ -1,7 +1,5 @@
 """The next step for a workload, in every state that it can be in."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from datetime import UTC, datetime

@@ -3,8 +3,6 @@
 The controller gives up on a rollout after a few seconds here, so these tests must not depend on one that succeeds.
 """
 
-from __future__ import annotations
-
 from tests.controller.follow.lab import BROKEN, NEW, OLD, Lab, Workload
 
 

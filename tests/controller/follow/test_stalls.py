@@ -1,7 +1,5 @@
 """When a rollout counts as failed."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Provide a frozen clock, and a controller with an API server in memory."""
 
-from __future__ import annotations
-
 import pytest
 
 from testbed.rings.model.pods import NOW

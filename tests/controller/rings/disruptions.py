@@ -1,7 +1,5 @@
 """Disrupt two rings in the model of a cluster, whose pods are created and deleted by hand."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from itertools import count

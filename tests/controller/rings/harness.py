@@ -1,7 +1,5 @@
 """Run the real ring controller against an API server in memory. Tests call it directly instead of starting threads."""
 
-from __future__ import annotations
-
 import time
 from typing import Any, NamedTuple
 

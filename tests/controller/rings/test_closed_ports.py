@@ -1,7 +1,5 @@
 """Test how a Ready pod that listens on none of its ports is noticed and reported."""
 
-from __future__ import annotations
-
 import contextlib
 import socket
 from concurrent.futures import ThreadPoolExecutor

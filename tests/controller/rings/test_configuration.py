@@ -1,7 +1,5 @@
 """Test how the controller passes on a changed configuration: in waves, or by starting a rollout."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

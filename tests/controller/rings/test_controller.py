@@ -1,7 +1,5 @@
 """Test the controller as a whole: its queue, and how it writes Services and peers."""
 
-from __future__ import annotations
-
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Stop the active controller together with the leader of a group, as a drain of their node does."""
 
-from __future__ import annotations
-
 import threading
 from contextlib import closing
 

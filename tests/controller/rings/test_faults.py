@@ -3,8 +3,6 @@
 The long runs are in `make test-faults`.
 """
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Test the failover of a group whose followers fence their former leader, in virtual time."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing
 from statistics import median

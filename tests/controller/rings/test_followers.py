@@ -1,7 +1,5 @@
 """Test the label habitat.sh/follower, and the responses to switchover requests."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

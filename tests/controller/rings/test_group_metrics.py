@@ -1,7 +1,5 @@
 """Test the series of leader groups and of crash-looping workloads, as Prometheus reads them."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 from typing import Any

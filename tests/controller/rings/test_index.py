@@ -1,7 +1,5 @@
 """Test that the pod index is correct whichever arrives last: a watch event, or the response to a write."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 from unittest.mock import PropertyMock

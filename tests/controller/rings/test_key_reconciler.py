@@ -1,7 +1,5 @@
 """Test that ring keys are derived from the master key and restored, and that a ring never gets a second key."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

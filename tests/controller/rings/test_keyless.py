@@ -1,7 +1,5 @@
 """Test which rings run without a key, and the list of them that the webhook reads."""
 
-from __future__ import annotations
-
 import io
 import threading
 from typing import Any

@@ -1,7 +1,5 @@
 """Test which pod gets the label habitat.sh/leader and when, and that two never have it. See also test_model.py."""
 
-from __future__ import annotations
-
 import re
 import time
 from collections import defaultdict

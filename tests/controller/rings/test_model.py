@@ -16,8 +16,6 @@ Where the controller cannot reach a ring, peer lists alone must keep it together
     of a node may restart at once. Otherwise, all members that know a pod could forget it at the same moment.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """Test that `status` reports an outage without a gap, until a client can write again."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import closing
 from dataclasses import replace

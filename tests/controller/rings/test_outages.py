@@ -1,7 +1,5 @@
 """Test the Events and the series about outages and losses of data."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from dataclasses import replace
 from types import SimpleNamespace

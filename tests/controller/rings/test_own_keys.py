@@ -1,7 +1,5 @@
 """Test that the controller uses a user's ring key exactly where it may, and only for containers that have it."""
 
-from __future__ import annotations
-
 import base64
 from collections import Counter
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Test a leader that is cut off from its group while the controller still reaches it, in virtual time."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Test how the records of leader groups get onto the ring's Service, and stay there."""
 
-from __future__ import annotations
-
 import pytest
 
 from testbed.rings.model.client import GROUP, pod

@@ -1,7 +1,5 @@
 """Test that each write that the API server refuses gets an Event and is retried soon, until it succeeds."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Test that a firewall which rejects the controllers leaves a healthy group as it is, in virtual time."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import closing
 

@@ -1,7 +1,5 @@
 """Restart a member of an old ring while no controller runs. Real Supervisors gave both results."""
 
-from __future__ import annotations
-
 from contextlib import closing
 
 import pytest

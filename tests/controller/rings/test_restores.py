@@ -1,7 +1,5 @@
 """Restore a leader group in the order of Velero: Secrets, claims, pods, and then Services."""
 
-from __future__ import annotations
-
 import json
 from contextlib import closing
 from copy import deepcopy

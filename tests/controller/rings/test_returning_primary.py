@@ -1,7 +1,5 @@
 """Test a fenced leader that returns from behind a cut, after the members have elected without a controller."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

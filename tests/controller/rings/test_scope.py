@@ -1,7 +1,5 @@
 """Test a controller that is limited to some namespaces, with its real informers."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -4,8 +4,6 @@ The probes and the preStop hook are those that the real webhook injects. `make t
 Supervisors and real services. Set MODEL_SEEDS=2000 for a long run.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from itertools import count

@@ -1,7 +1,5 @@
 """Test that no leader is appointed from a list of pods that the API server does not confirm."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Test how the reports of a ring's Supervisors become an annotation on its Service, Events, and metrics."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from itertools import zip_longest

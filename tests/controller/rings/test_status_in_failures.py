@@ -1,7 +1,5 @@
 """Test what `status` says while the simulated cluster goes through failures and planned operations."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

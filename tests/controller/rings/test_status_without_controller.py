@@ -1,7 +1,5 @@
 """Test that `status` notices when no controller works in the simulated cluster, with and without its Lease."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

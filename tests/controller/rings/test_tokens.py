@@ -1,7 +1,5 @@
 """Test that gateway tokens are derived and restored, and that each reaches only the pods that have it anyway."""
 
-from __future__ import annotations
-
 import base64
 from dataclasses import replace
 from typing import Any

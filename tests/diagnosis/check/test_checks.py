@@ -1,7 +1,5 @@
 """Test each check on a fake snapshot of a cluster."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from types import SimpleNamespace

@@ -1,7 +1,5 @@
 """Test `habitat-webhook check` in its own cluster: before the installation, with it, and after breaking it."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import time

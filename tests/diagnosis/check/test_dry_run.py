@@ -1,7 +1,5 @@
 """Test how the outcome of the test pod is derived from the API server's response."""
 
-from __future__ import annotations
-
 import pytest
 
 from testbed.servers.apiserver import FakeApiServer

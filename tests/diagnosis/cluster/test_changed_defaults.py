@@ -1,7 +1,5 @@
 """Test that `status` notes a default or a policy that would separate the new pods of a workload from its data."""
 
-from __future__ import annotations
-
 import pytest
 
 from testbed.samples.ring_pods import injected_pod, stored

@@ -1,7 +1,5 @@
 """Test which rings `habitat-webhook ring prune` keeps. tests/controller/rings/live tests it on a real API server."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Test how `status` finds the controller's Lease, and what it says if it cannot."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from typing import Any
 

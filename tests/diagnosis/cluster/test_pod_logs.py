@@ -1,7 +1,5 @@
 """Test `habitat-webhook status` on pods that are not ready: which logs it requests, and what it concludes."""
 
-from __future__ import annotations
-
 import json
 import re
 import time

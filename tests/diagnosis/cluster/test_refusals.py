@@ -1,7 +1,5 @@
 """Test which refusals `status` reports. tests/controller/rings/live tests them on a real API server."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from typing import Any
 

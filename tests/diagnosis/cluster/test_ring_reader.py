@@ -1,7 +1,5 @@
 """Test what `habitat-webhook status` reads, once and with -w. tests/diagnosis/status tests the findings."""
 
-from __future__ import annotations
-
 import json
 import signal
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Test `habitat-webhook doctor` and --fix: once on a real API server, and each finding on a stub."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Test how injected pods are judged, depending on the running webhook and the one that injected them."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Test that `explain` predicts the API server, for generated workloads, namespaces, policies and configurations."""
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 import json

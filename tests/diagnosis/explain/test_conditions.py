@@ -1,7 +1,5 @@
 """Test that the Python equivalents of the chart's conditions agree with a CEL library."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import cel

@@ -1,7 +1,5 @@
 """Test how the settings of an installation are read from its Deployment."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Test which of an entry's selectors, rules and conditions decides."""
 
-from __future__ import annotations
-
 import sys
 from typing import Any
 

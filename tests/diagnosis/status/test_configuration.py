@@ -1,7 +1,5 @@
 """Test the findings about configuration that is unusable, breaks new pods, or has not reached running ones."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

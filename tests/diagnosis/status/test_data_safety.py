@@ -1,7 +1,5 @@
 """Test that `status` notes each condition for safe data that a group does not meet."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Test the time without a leader that `status` shows for a dead node."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import replace
 from typing import Any

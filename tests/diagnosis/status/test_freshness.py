@@ -1,7 +1,5 @@
 """Test the cases of a missing controller that need no history."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

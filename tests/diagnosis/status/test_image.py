@@ -1,7 +1,5 @@
 """Test that `status` names what only the image knows, and that its cure changes the injection."""
 
-from __future__ import annotations
-
 import pytest
 
 from testbed.samples.pods import a_pod, patched, with_redis

@@ -1,7 +1,5 @@
 """Test the findings about leader groups and nodes that need no history."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Test the findings of `status` about the pods, Services and keys of rings."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

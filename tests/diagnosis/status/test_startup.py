@@ -1,7 +1,5 @@
 """Test why pods are reported as not ready, with logs of real Supervisors and container statuses."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """The parser reads the user's args as the Supervisor does (testbed/supervisor.md#command-line)."""
 
-from __future__ import annotations
-
 import pytest
 
 from webhook.inject.annotations.command_line import CommandLine, parse_command_line

@@ -1,7 +1,5 @@
 """Valid and invalid values of every annotation, and the messages about them."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

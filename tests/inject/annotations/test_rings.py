@@ -1,7 +1,5 @@
 """The names of rings within and across namespaces, and which pods may join them."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

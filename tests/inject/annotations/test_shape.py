@@ -1,7 +1,5 @@
 """Fields with the wrong type are reported by their path in the file, before the engine reads them."""
 
-from __future__ import annotations
-
 import copy
 import json
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Test that a common mistake in an annotation gets its wrong part and a suggestion."""
 
-from __future__ import annotations
-
 import json
 import re
 

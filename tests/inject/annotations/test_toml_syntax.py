@@ -1,7 +1,5 @@
 """Test the verdicts on TOML. The parsers of Supervisors 1.6.1247 and 2.1.78 gave the same ones."""
 
-from __future__ import annotations
-
 import pytest
 
 from webhook.inject.annotations.kinds import CONFIG

@@ -1,7 +1,5 @@
 """Variables are resolved as the kubelet resolves them, because policies and probes depend on their values."""
 
-from __future__ import annotations
-
 import pytest
 
 from testbed.samples.pods import a_pod, from_secret, variable, with_redis

@@ -1,7 +1,5 @@
 """Parsing of time windows, and the times that they contain."""
 
-from __future__ import annotations
-
 import re
 from datetime import UTC, datetime
 

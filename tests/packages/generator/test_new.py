@@ -1,7 +1,5 @@
 """`habitat-webhook new`: the generated manifest, its notes, and packages that cannot have a manifest."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """What `habitat-webhook new` says about binds, and about a rollout of the services behind them."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.packages.generator.test_new_from_package_files import new, pod  # noqa: F401 - one of them is a fixture

@@ -1,7 +1,5 @@
 """What `habitat-webhook new` prints for a group that is new, that runs, or that may exist."""
 
-from __future__ import annotations
-
 import json
 import tomllib
 from base64 import b64encode

@@ -1,7 +1,5 @@
 """How `habitat-webhook new` uses the files of a package for the manifest and for its notes."""
 
-from __future__ import annotations
-
 import re
 import shlex
 

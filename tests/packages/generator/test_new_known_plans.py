@@ -1,7 +1,5 @@
 """`habitat-webhook new` for public plans that it knows, and beside what already runs in the namespace."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Fixtures for all image tests: an isolated cache, fast retries, sample packages, and fake Builders."""
 
-from __future__ import annotations
-
 import os
 import socket
 from collections.abc import Iterator

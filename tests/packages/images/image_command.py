@@ -1,7 +1,5 @@
 """Run `habitat-webhook image`, and read the archive that it writes."""
 
-from __future__ import annotations
-
 import gzip
 import io
 import json

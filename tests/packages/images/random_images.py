@@ -1,7 +1,5 @@
 """Small images whose layers are files of random bytes."""
 
-from __future__ import annotations
-
 import random
 from pathlib import Path
 

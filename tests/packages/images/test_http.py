@@ -1,7 +1,5 @@
 """The HTTP client with TLS, with a proxy, and with a server that responds early."""
 
-from __future__ import annotations
-
 import socket
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The delays between retries of requests to Builder and registries."""
 
-from __future__ import annotations
-
 import pytest
 
 from webhook.packages.images.retry import RetryPolicy

@@ -1,7 +1,5 @@
 """Run the runner beside simulated Supervisors that bind to each other, in virtual time."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import cache
 from unittest.mock import Mock

@@ -1,7 +1,5 @@
 """`first` of a bind to a service group stays at a pod that serves."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.rings.binds.application import Application

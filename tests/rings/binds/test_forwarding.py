@@ -1,7 +1,5 @@
 """A ring with many former members works as a young one does, and a young one needs no copies."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.rings.binds.application import Application

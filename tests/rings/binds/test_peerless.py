@@ -1,7 +1,5 @@
 """Pods with discovery services get their binds, and stay unknown to the members of their ring."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.rings.binds.application import CLUSTER_IP, Application

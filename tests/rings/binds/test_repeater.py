@@ -1,7 +1,5 @@
 """A controller without the Lease restores binds to Services, and never replaces a newer one."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """A bind to a Service has one member that does not change, whatever happens to the pods behind it."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.rings.binds.application import CLUSTER_IP, Application

@@ -1,7 +1,5 @@
 """Test which pods have a copy that differs from what a new pod would get."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

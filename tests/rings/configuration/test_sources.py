@@ -1,7 +1,5 @@
 """Test what is read from a ConfigMap or Secret, and about the Supervisors that have to read it."""
 
-from __future__ import annotations
-
 import base64
 
 import pytest

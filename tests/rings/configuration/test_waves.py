@@ -1,7 +1,5 @@
 """Test that a configuration change reaches every pod of a ring in waves, and that pods it breaks are reported."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass, field, replace
 from typing import Any

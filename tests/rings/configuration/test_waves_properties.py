@@ -1,7 +1,5 @@
 """Test the invariants of configuration waves with a state machine that generates events in any order."""
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Test how managed ring keys are derived and stored in Secrets, and that no message contains a key."""
 
-from __future__ import annotations
-
 import base64
 import hmac
 import time

@@ -1,7 +1,5 @@
 """Test each rule of `plan_peers`. tests/controller/rings/test_model.py tests their effect on whole rings."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Test which fields a RingPod takes from the webhook's injection and from the kubelet's status."""
 
-from __future__ import annotations
-
 import copy
 import json
 from collections.abc import Iterator

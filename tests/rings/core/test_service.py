@@ -1,7 +1,5 @@
 """Test that any drift of a ring's headless Service is repaired, and that the fields of other writers are kept."""
 
-from __future__ import annotations
-
 import copy
 import re
 from typing import Any

@@ -1,7 +1,5 @@
 """A large response gives the same answers as a small one, in bounded memory."""
 
-from __future__ import annotations
-
 import contextlib
 import tracemalloc
 

@@ -1,7 +1,5 @@
 """Test that a simulated Supervisor decodes the messages for its gossip port (testbed/supervisor.md#gossip)."""
 
-from __future__ import annotations
-
 import os
 
 import orjson

@@ -1,7 +1,5 @@
 """Test which repairs are planned for a ring, given its pods and the reports of their Supervisors."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

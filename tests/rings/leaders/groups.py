@@ -1,7 +1,5 @@
 """Build observations and records of a group for the tests of the state machine. Member N is in pod web-N."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

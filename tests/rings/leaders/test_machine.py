@@ -1,7 +1,5 @@
 """Test the decisions of the state machine about a group, rule by rule. test_faults.py tests it in random histories."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

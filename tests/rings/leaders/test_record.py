@@ -1,7 +1,5 @@
 """Test how the record of a group is stored."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

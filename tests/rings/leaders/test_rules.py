@@ -1,7 +1,5 @@
 """Test why each condition of the six rules is needed. `make test-mutations` checks that none lacks a test."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import replace
 from typing import Any

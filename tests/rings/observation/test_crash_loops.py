@@ -1,7 +1,5 @@
 """Test which restart counts are a crash loop, and how the state of a ring's services is stored."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Test the position of a member whose health check has not printed one yet."""
 
-from __future__ import annotations
-
 from webhook.rings.gossip.reported import Position
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.observation.positions import RETENTION_SECONDS, LastPosition

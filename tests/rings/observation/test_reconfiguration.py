@@ -1,7 +1,5 @@
 """Test when a service counts as up after a change of its configuration."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """The note about former members names their workloads, and the line that stops each."""
 
-from __future__ import annotations
-
 import pytest
 
 from testbed.rings.model.pods import numbered_pod

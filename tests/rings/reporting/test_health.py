@@ -1,7 +1,5 @@
 """Test that the health of a ring is stored as a short text that can be parsed again."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Test which groups cannot serve, and after how long."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import replace
 

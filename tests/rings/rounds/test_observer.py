@@ -1,7 +1,5 @@
 """Test since when the observer regards a member as unreachable, because a failover waits from that time."""
 
-from __future__ import annotations
-
 from unittest.mock import DEFAULT, Mock
 
 import pytest

@@ -1,7 +1,5 @@
 """Test the runner with simulated Supervisors: what it probes, and what it refrains from sending."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 from unittest.mock import DEFAULT, Mock

@@ -1,7 +1,5 @@
 """Test which members a round probes."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import product
 

@@ -4,8 +4,6 @@ This is a simulation on Linux, and was not compared with a Mac. It changes neith
 programs, such as the shell.
 """
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import importlib

@@ -1,7 +1,5 @@
 """An empty cache, for tests that install or compile a program."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

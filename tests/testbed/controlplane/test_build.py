@@ -1,7 +1,5 @@
 """Go programs are compiled once, into a cache outside the checkout, with a Go that is new enough."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Behavior of the client and the simulated kubelet whose failure other tests would not notice."""
 
-from __future__ import annotations
-
 import ipaddress
 import json
 import os

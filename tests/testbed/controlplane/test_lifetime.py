@@ -1,7 +1,5 @@
 """A control plane leaves nothing behind, however its owner ends."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import subprocess
@@ -53,7 +51,7 @@ def process_runs(pid: int) -> bool:
     """Return whether the process exists and is not a zombie."""
     try:
         return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] != "Z"
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return False
 
 

@@ -1,7 +1,5 @@
 """Programs come from conda-forge where it has them, and are compiled elsewhere; both once for all checkouts."""
 
-from __future__ import annotations
-
 import io
 import os
 import subprocess

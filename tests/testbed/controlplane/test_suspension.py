@@ -1,7 +1,5 @@
 """A suspended process does nothing, from the moment at which the `with` block begins."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path
@@ -27,7 +25,7 @@ def test_all_threads_have_stopped_when_the_block_begins_and_continue_after_it() 
                 assert busy.stdout.readline() == b"running\n"
                 with suspended(busy.pid):
                     stats = [stat.read_text() for stat in Path(f"/proc/{busy.pid}/task").glob("*/stat")]
-                # The state follows the thread's name, which has spaces since Python 3.14.
+                # The state follows the thread's name, which can have spaces.
                 assert {stat.rpartition(")")[2].split()[0] for stat in stats} == {"T"}
         finally:
             busy.kill()

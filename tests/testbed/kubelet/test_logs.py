@@ -1,7 +1,5 @@
 """A container's log honors the options of `kubectl logs`."""
 
-from __future__ import annotations
-
 import re
 
 from testbed.kubelet.logs import ContainerLog

@@ -1,7 +1,5 @@
 """A simulated kubelet recognizes from the API server's response that a pod has been replaced."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 from collections.abc import Iterator

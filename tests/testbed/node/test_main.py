@@ -1,7 +1,5 @@
 """`make test-node` and its cluster, as far as that needs no root. tests/node/test_cluster.py has the rest."""
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

@@ -1,7 +1,5 @@
 """Test the check that `status` reports every long outage of a scenario."""
 
-from __future__ import annotations
-
 import queue
 import time
 from subprocess import CompletedProcess

@@ -4,8 +4,6 @@ The cases come from testbed/supervisor.md#elections. If a case has measured time
 against them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Compare the simulated Supervisor with real ones: elections that are held open, and what services do meanwhile."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -3,8 +3,6 @@
 The cases come from testbed/supervisor.md.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from testbed.supervisor.lab import DEAD, A, B, C, D, Lab, health, joined, labs, strangers

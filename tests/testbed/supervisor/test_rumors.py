@@ -4,8 +4,6 @@ The cases come from testbed/supervisor.md#gossip. If a case has measured times, 
 against them.
 """
 
-from __future__ import annotations
-
 from unittest.mock import ANY
 
 import pytest

@@ -3,8 +3,6 @@
 The cases come from testbed/supervisor.md#saved-state.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from testbed.supervisor.lab import A, B, C, Lab, alive, health, joined

@@ -1,7 +1,5 @@
 """Test cases of a policy: a workload, its namespace, and the expected result."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any

@@ -1,7 +1,5 @@
 """Find a policy inside its ConfigMap, as people keep it in Git and as `kubectl get configmap -o yaml` prints it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """Apply a policy to one workload, for `policy explain` and `policy test`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any

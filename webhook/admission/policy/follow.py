@@ -3,8 +3,6 @@
 `habitat.sh/follow` is an annotation of the workload, not of its pods, so the engine never sees it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any

@@ -3,8 +3,6 @@
 The webhook does not close these gaps by itself, because a pod that it newly refuses is an outage at its next restart.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Declare every key of a policy. The reader, the JSON Schema and the reference are derived from this."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

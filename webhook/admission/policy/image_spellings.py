@@ -4,8 +4,6 @@ A runtime pulls `redis` as `docker.io/library/redis:latest`, and a digest can fo
 (github.com/distribution/reference, normalize.go and reference.go). A rule matches the text that is in the pod.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from webhook.common.objects.image_reference import DOCKER_HUB, ImageReference

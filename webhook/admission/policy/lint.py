@@ -1,7 +1,5 @@
 """Find rules that are valid, but have no effect or less than expected."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from webhook.admission.policy.document import PolicyDocument, Rule, RuleMatch

@@ -3,8 +3,6 @@
 Read `current` once for each decision, so that the decision does not mix two generations.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable
 from pathlib import Path

@@ -4,8 +4,6 @@ All matching rules apply, in the order of the file. If several force a value, gi
 one wins.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator, Mapping
 from dataclasses import replace
 from hashlib import sha256

@@ -1,7 +1,5 @@
 """The precedence of the sources of a value, for the tests and the documentation."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from enum import Enum

@@ -1,7 +1,5 @@
 """Read the text of a policy, and report every problem with its line and column."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Sequence
 from contextlib import nullcontext

@@ -1,7 +1,5 @@
 """Derive the JSON Schema of a policy from its grammar, for editors."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from webhook import REPOSITORY

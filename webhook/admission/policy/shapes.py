@@ -4,8 +4,6 @@ A shape does not raise an exception for invalid input. It reports a problem and 
 shown at once. Use the returned value only if no problem was reported.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The part of a pod and its namespace that the rules of a policy can match."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Hashable, Iterable, Mapping
 from dataclasses import dataclass

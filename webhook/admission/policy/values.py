@@ -1,7 +1,5 @@
 """Read the values of options in a policy. They are checked like annotations."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import partial

@@ -6,8 +6,6 @@ Any other server can run it too, but without those limits and without the limit 
     gunicorn --threads 8 --certfile tls.crt --keyfile tls.key 'webhook.admission.server.app:create_app()'
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 from wsgiref.types import WSGIEnvironment
 

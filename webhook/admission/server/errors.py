@@ -1,7 +1,5 @@
 """Define the HTTP errors of the webhook, their response bodies, and their labels in the metrics."""
 
-from __future__ import annotations
-
 from enum import Enum
 from http import HTTPStatus
 from typing import Any

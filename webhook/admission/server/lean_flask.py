@@ -1,7 +1,5 @@
 """Skip the work of Flask that a webhook does not need, by overriding documented methods."""
 
-from __future__ import annotations
-
 from wsgiref.types import WSGIEnvironment
 
 from flask import Flask, Request, Response

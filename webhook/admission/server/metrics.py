@@ -1,7 +1,5 @@
 """Declare the metrics of `serve`. To limit cardinality, no label has a namespace, a pod or an annotation's value."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Literal

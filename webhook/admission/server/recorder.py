@@ -1,7 +1,5 @@
 """Count and log the errors of the application and of its connections."""
 
-from __future__ import annotations
-
 from webhook.admission.server.errors import JSON, ErrorKind, RequestError
 from webhook.admission.server.metrics import ServeMetrics
 from webhook.common.runtime.http.errors import ErrorReporter, Failure, HttpError

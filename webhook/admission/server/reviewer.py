@@ -1,11 +1,9 @@
 """Review one request: parse it, build its context, run the engine, and record the decision."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from concurrent.futures import Future
-from typing import Any, Protocol, TypeAlias, TypeVar
+from typing import Any, Protocol
 from wsgiref.types import WSGIEnvironment
 
 from webhook.admission.context import ContextBuilder
@@ -25,8 +23,7 @@ from webhook.inject.annotations.context import EngineSettings, InjectionContext
 from webhook.inject.budget import count_items
 from webhook.inject.namespaces import Namespace
 
-Engine: TypeAlias = Callable[[ReviewRequest, InjectionContext], ReviewResponse]
-R = TypeVar("R", bound=ReviewRequest)
+type Engine = Callable[[ReviewRequest, InjectionContext], ReviewResponse]
 
 MAX_INLINE_ITEMS = 500
 """A pod with more args, variables and other items is reviewed in a thread: 8,000 fit into 64 KiB, and take 25 ms."""
@@ -95,7 +92,7 @@ class Reviewer:
         )
         return result.body
 
-    def _review(
+    def _review[R: ReviewRequest](
         self, engine: Callable[[R, InjectionContext], ReviewResponse], request: R, size: int, environ: WSGIEnvironment
     ) -> ReviewResponse:
         if size > _MAX_UNCOUNTED_BYTES and count_items(request.pod) > MAX_INLINE_ITEMS:

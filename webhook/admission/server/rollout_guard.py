@@ -4,8 +4,6 @@ The objects are read for each review, because a cache could miss the deletion th
 are read by name, so the webhook needs no permission to list or watch them. Every failure allows the deletion.
 """
 
-from __future__ import annotations
-
 import time
 from concurrent.futures import Future, ThreadPoolExecutor
 from http import HTTPStatus

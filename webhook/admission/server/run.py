@@ -1,7 +1,5 @@
 """Run the webhook under gunicorn, using only its documented settings and server hooks."""
 
-from __future__ import annotations
-
 import contextlib
 import gc
 import os

@@ -1,7 +1,5 @@
 """Assemble the webhook from its settings: the applications, the certificate, the policy and the caches."""
 
-from __future__ import annotations
-
 import os
 import socket
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Declare the settings of `habitat-webhook serve`, each once with its flag, variable, default and help."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 

@@ -5,8 +5,6 @@ It follows gunicorn's contract for custom workers (the setting `worker_class`, a
 the sockets.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

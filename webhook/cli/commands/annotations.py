@@ -1,7 +1,5 @@
 """`habitat-webhook annotations`: describe the annotations that `webhook/inject/annotations/options.py` declares."""
 
-from __future__ import annotations
-
 import shutil
 
 import click

@@ -1,7 +1,5 @@
 """`habitat-webhook check`: check whether an installation works, or whether a cluster is ready for one."""
 
-from __future__ import annotations
-
 import time
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """`habitat-webhook completion`: shell completion, and the program `kubectl_complete-habitat` for kubectl."""
 
-from __future__ import annotations
-
 import sys
 
 import click

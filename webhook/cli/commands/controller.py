@@ -1,7 +1,5 @@
 """`habitat-webhook controller`: reconcile the rings of a cluster and the webhook's certificates."""
 
-from __future__ import annotations
-
 from dataclasses import asdict
 from typing import Any
 

@@ -1,7 +1,5 @@
 """`habitat-webhook convert`: convert the Habitat objects of the archived operator to plain workloads."""
 
-from __future__ import annotations
-
 import click
 
 from webhook.cli.group import Command

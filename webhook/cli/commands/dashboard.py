@@ -1,7 +1,5 @@
 """`habitat-webhook dashboard`: show the rings of a cluster on a web page that follows changes."""
 
-from __future__ import annotations
-
 import contextlib
 import time
 from functools import partial

@@ -1,7 +1,5 @@
 """`habitat-webhook doctor`: find what is wrong with pods and workloads, and restart them with --fix."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

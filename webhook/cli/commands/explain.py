@@ -1,7 +1,5 @@
 """`habitat-webhook explain`: explain why the pods of a workload are injected or not, or what a code means."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """`habitat-webhook image-builder`: build missing images for workloads that follow a Builder channel."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import click

@@ -1,7 +1,5 @@
 """`habitat-webhook inject`: print manifests as the webhook would change them, without a cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from functools import partial
 

@@ -8,8 +8,6 @@ Design decisions:
   cluster than the one that it has read.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from pathlib import Path

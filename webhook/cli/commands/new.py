@@ -1,7 +1,5 @@
 """`habitat-webhook new`: print a manifest that runs a Habitat package."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import fields, replace
 from functools import partial

@@ -1,7 +1,5 @@
 """`habitat-webhook outdated`: compare the images in manifests with the Builder channels that they follow."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import click

@@ -1,7 +1,5 @@
 """`habitat-webhook playground`: try the webhook on a web page, without a cluster."""
 
-from __future__ import annotations
-
 import contextlib
 import shutil
 import threading

@@ -1,7 +1,5 @@
 """`habitat-webhook ring`: draw the peer lists of rings, and remove empty rings."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """`habitat-webhook serve`: run the admission webhook."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import click

@@ -1,7 +1,5 @@
 """`habitat-webhook status`: show rings, their pods, and what is wrong with them."""
 
-from __future__ import annotations
-
 from typing import Any, NoReturn
 
 import click

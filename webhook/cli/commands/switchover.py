@@ -1,7 +1,5 @@
 """`habitat-webhook switchover`: move the leader of a group to another pod, and wait until that pod leads."""
 
-from __future__ import annotations
-
 import sys
 import time
 from pathlib import Path

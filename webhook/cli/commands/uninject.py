@@ -1,7 +1,5 @@
 """`habitat-webhook uninject`: remove an injection from manifests."""
 
-from __future__ import annotations
-
 import click
 
 from webhook.cli.group import Command

@@ -1,7 +1,5 @@
 """`habitat-webhook uninstall`: print the objects of an installation, in a safe order for deletion."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """`habitat-webhook version`: show the version of this program, and of the webhook in the cluster."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from platform import python_version
 from urllib.parse import urlencode

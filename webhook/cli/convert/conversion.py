@@ -5,8 +5,6 @@ select the pods and a StatefulSet finds its claims. It omits the labels by which
 the new pods for their own.
 """
 
-from __future__ import annotations
-
 import posixpath
 import re
 from collections.abc import Mapping

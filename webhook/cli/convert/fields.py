@@ -5,8 +5,6 @@ are derived from FIELDS. It has the fields of the operator's types v1beta1 and v
 and were distinguished by `customVersion` (testbed/supervisor.md#operator).
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import Enum
 from typing import Any

@@ -1,7 +1,5 @@
 """Find objects in a manifest that depend on the old operator."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Parse a Habitat object into its values by field, with a row of the report for each field."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any

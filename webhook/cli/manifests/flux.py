@@ -1,7 +1,5 @@
 """Add Flux's marker to a workload while it has injected scripts, so that an injected manifest can be kept in Git."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 

@@ -1,7 +1,5 @@
 """Compare the images in manifests with the Builder channels that they follow, and update their tags."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from enum import Enum

@@ -1,7 +1,5 @@
 """Inject a workload's pod template, or remove the injection, and describe the result for the report."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import jsonpatch

@@ -4,8 +4,6 @@ In a cluster, the API server rejects malformed metadata before the webhook sees 
 check it themselves.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Read manifests, transform each document, and print the result with a report."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Decide which warnings `inject` shows, and which of them fail it."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Apply a change to the pod template of every workload in a document, for `inject` and `uninject`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import Any

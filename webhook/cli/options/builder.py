@@ -1,7 +1,5 @@
 """Options of the commands that query Habitat Builder."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 

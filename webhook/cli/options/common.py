@@ -1,7 +1,5 @@
 """Options that many commands share, and helpers to declare options."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Options of the commands that read manifests: the files, their namespace, and the policy."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 from collections.abc import Callable, Iterator, Mapping

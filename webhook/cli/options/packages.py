@@ -1,7 +1,5 @@
 """The argument and options with which `image` and `new` find a package, first in local files and then in Builder."""
 
-from __future__ import annotations
-
 import contextlib
 import errno
 from collections.abc import Callable, Iterator, Sequence

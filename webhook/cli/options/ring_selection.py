@@ -1,7 +1,5 @@
 """Declare the options that select the rings of a cluster."""
 
-from __future__ import annotations
-
 import click
 
 from webhook.cli.options.common import combine_options, connection_options, namespace_option, shared_rings_option

@@ -1,10 +1,8 @@
 """Generate the options of a long-running command from its settings class (see `webhook.common.runtime.settings`)."""
 
-from __future__ import annotations
-
 from dataclasses import Field, fields
 from pathlib import Path
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 import click
 
@@ -17,9 +15,6 @@ class Validated(Protocol):
 
     def validate(self) -> None:
         """Raise SettingError for the first invalid setting."""
-
-
-SettingsT = TypeVar("SettingsT", bound=Validated)
 
 
 def settings_options(settings_class: type[Any]) -> Decorator:
@@ -45,7 +40,7 @@ def _option_for(setting: Field[Any]) -> Decorator:
     )
 
 
-def build_settings(settings_class: type[SettingsT], values: dict[str, Any]) -> SettingsT:
+def build_settings[SettingsT: Validated](settings_class: type[SettingsT], values: dict[str, Any]) -> SettingsT:
     """Build settings from the values of their options. Raises click.UsageError if one is invalid."""
     instance = settings_class(**values)
     try:

@@ -1,7 +1,5 @@
 """Options of the commands that serve a web page, and the code that starts the server and the browser."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import sys

@@ -1,7 +1,5 @@
 """Render the declared annotations as text, JSON, a JSON Schema, or the Markdown reference page."""
 
-from __future__ import annotations
-
 import itertools
 import re
 import textwrap

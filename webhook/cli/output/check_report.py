@@ -1,7 +1,5 @@
 """Format the results of `habitat-webhook check` as text and as JSON."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Look up the code of a finding, a warning, an Event or a decision, and format what the manual says about it."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Render a unified diff that `patch` can apply."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from difflib import SequenceMatcher

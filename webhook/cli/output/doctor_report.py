@@ -1,7 +1,5 @@
 """Format the report of `habitat-webhook doctor` as text and as JSON."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Format the explanations of `habitat-webhook explain` as text and as JSON."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 

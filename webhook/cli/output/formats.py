@@ -1,7 +1,5 @@
 """Print the result of a command as text, Markdown, or JSON."""
 
-from __future__ import annotations
-
 import html
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Render the result of `outdated`."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Render the results of `policy check`, `policy explain`, and `policy test` as text."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Render the Markdown reference of the policy file from the grammar that parses it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from webhook.admission.policy.cases import SUITE

@@ -1,7 +1,5 @@
 """Show the progress of a long task on a terminal."""
 
-from __future__ import annotations
-
 import contextlib
 import sys
 import threading

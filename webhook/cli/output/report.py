@@ -1,7 +1,5 @@
 """Render the report of `inject`, `uninject`, and `convert`: a line for each object, then its problems and warnings."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from enum import Enum

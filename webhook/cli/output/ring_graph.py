@@ -1,7 +1,5 @@
 """Draw the peer lists of rings as text, and as a graph for Graphviz."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from webhook.common.text import escape_controls, pluralize

@@ -1,7 +1,5 @@
 """Format a report on rings as JSON. docs/reference/json.md describes the fields."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from webhook.diagnosis import formatting as findings

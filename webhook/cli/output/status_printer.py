@@ -1,7 +1,5 @@
 """Write the reports of `habitat-webhook status` to standard output, once or as they change."""
 
-from __future__ import annotations
-
 import itertools
 import math
 import os

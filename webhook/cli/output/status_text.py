@@ -1,7 +1,5 @@
 """Format a report on rings as a tree with a table of pods."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Declare the warnings that `kubectl apply` prints about a workload."""
 
-from __future__ import annotations
-
 from enum import Enum
 
 from webhook.common.findings.warning import WarningKind

@@ -1,7 +1,5 @@
 """List all declarations, and the codes that mean the same condition."""
 
-from __future__ import annotations
-
 from webhook.common.findings.apply_warnings import ApplyWarning
 from webhook.common.findings.certificate_codes import CertificateCode
 from webhook.common.findings.check_codes import CheckCode

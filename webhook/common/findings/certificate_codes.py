@@ -1,7 +1,5 @@
 """Declare the findings of `habitat-webhook certs status`."""
 
-from __future__ import annotations
-
 from enum import Enum
 
 from webhook.common.findings.model import FindingKind, Severity

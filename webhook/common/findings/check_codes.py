@@ -1,7 +1,5 @@
 """Declare the checks of `habitat-webhook check`."""
 
-from __future__ import annotations
-
 from enum import Enum
 
 from webhook.common.findings.links import DOCS_URL

@@ -1,7 +1,5 @@
 """Declare the reasons of Events that report an action or a refusal. All other Events have the code of a finding."""
 
-from __future__ import annotations
-
 from enum import Enum
 
 from webhook.common.findings.links import DOCS_URL

@@ -1,7 +1,5 @@
 """Declare the warnings that only the command line has, because they are about a file."""
 
-from __future__ import annotations
-
 from enum import Enum
 
 from webhook.common.findings.warning import WarningKind, WarningText

@@ -1,7 +1,5 @@
 """Locate the manual, and the row of each code in its reference pages."""
 
-from __future__ import annotations
-
 from webhook import REPOSITORY
 from webhook.common.findings.model import FindingKind
 

@@ -1,7 +1,5 @@
 """Define the one form of a declaration (`FindingKind`), and of an occurrence in a cluster (`Finding`)."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import Enum, Flag, auto
 from typing import Literal

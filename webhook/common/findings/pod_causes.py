@@ -1,7 +1,5 @@
 """Declare the causes of a pod that is not ready."""
 
-from __future__ import annotations
-
 from enum import Enum
 
 from webhook.common.findings.links import DOCS_URL

@@ -1,7 +1,5 @@
 """Declare the warnings about a pod or a pod template, and those about the file of a policy."""
 
-from __future__ import annotations
-
 from enum import Enum
 
 from webhook.common.findings.warning import WarningKind

@@ -1,7 +1,5 @@
 """Declare the findings about rings. `status` shows all of them, and the controller reports some as Events."""
 
-from __future__ import annotations
-
 from enum import Enum
 
 from webhook.common.findings.links import DOCS_URL, MOVE_TO_VOLUME

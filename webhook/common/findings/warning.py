@@ -1,7 +1,5 @@
 """Define the form of a warning's declaration, whose meaning is the text of the warning as a format string."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

@@ -5,8 +5,6 @@ Event's `action` names the write. The newest Event with that action on an object
 controller/refusals.py writes these Events, and diagnosis/status/refusals.py reads them.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import Enum
 

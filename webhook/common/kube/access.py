@@ -1,7 +1,5 @@
 """The address of a cluster, and the identity to use there."""
 
-from __future__ import annotations
-
 import ssl
 from collections.abc import Callable
 from contextlib import suppress

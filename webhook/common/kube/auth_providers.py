@@ -4,8 +4,6 @@ The OIDC code of `kubernetes` (version 37) is not used. It requires a client sec
 for TLS and proxies, and does not verify a provider without a configured CA.
 """
 
-from __future__ import annotations
-
 import json
 import threading
 import time
@@ -112,7 +110,7 @@ def _has_expired(token: str, *, can_renew: bool) -> bool:
     try:
         claims = json.loads(urlsafe_b64decode(token.split(".")[1] + "=="))
         return float(claims["exp"]) < time.time() + _EXPIRY_MARGIN_SECONDS if "exp" in claims else can_renew
-    except (LookupError, TypeError, ValueError):
+    except LookupError, TypeError, ValueError:
         return True
 
 
@@ -123,7 +121,7 @@ def _save(settings: Entry, tokens: Mapping[str, str]) -> None:
         document = json.loads(content)
     except ValueError:
         # kubectl reads `y` and 012345678901 differently from PyYAML, so each value keeps its spelling and its quotes.
-        root = yaml.compose(content, yaml.SafeLoader)
+        [root] = yaml.compose_all(content, yaml.SafeLoader)
         for node in _mappings(root):
             if {key.value: value.value for key, value in node.value}.get("refresh-token") == settings.text(
                 "refresh-token"

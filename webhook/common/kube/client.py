@@ -4,8 +4,6 @@ The API methods of the `kubernetes` package are not used: they build typed model
 that are newer than the package and takes several times the CPU.
 """
 
-from __future__ import annotations
-
 import contextlib
 import threading
 import time

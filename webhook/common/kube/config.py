@@ -1,7 +1,5 @@
 """Find the cluster and the credential: the pod's ServiceAccount, or a kubeconfig."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Build the `Access` for a context of a kubeconfig: its TLS settings, credentials and impersonation headers."""
 
-from __future__ import annotations
-
 import ssl
 from base64 import b64encode
 from collections.abc import Callable, Sequence

@@ -17,8 +17,6 @@ renewal, has no timeouts, notices the deadline only after a call has returned, n
 stopped, does not update leaseTransitions, and ends when leadership is lost once.
 """
 
-from __future__ import annotations
-
 import math
 import threading
 from collections.abc import Callable

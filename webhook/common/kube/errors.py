@@ -1,15 +1,11 @@
 """Errors from the Kubernetes API, with text that is safe to log."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import KW_ONLY, dataclass, field
 from http import HTTPStatus
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 import orjson
-
-T = TypeVar("T")
 
 NO_RESPONSE = 0
 """The status if the connection failed. It is then unknown whether a write has succeeded."""
@@ -96,7 +92,7 @@ class ApiError(Exception):
         return f"{call}{status}{self.reason}: {self.message}"
 
 
-def none_on_status(call: Callable[[], T], *statuses: int) -> T | None:
+def none_on_status[T](call: Callable[[], T], *statuses: int) -> T | None:
     """Return the result of `call`, or None if it raises an ApiError with one of these HTTP statuses."""
     try:
         return call()

@@ -4,8 +4,6 @@ Events help people, but they must never delay or flood anything. Recording an Ev
 Repeated Events increase the count of an existing one. Events that cannot be written in time are dropped and counted.
 """
 
-from __future__ import annotations
-
 import heapq
 import itertools
 import secrets

@@ -24,15 +24,13 @@ versions would not be enough, because the restored etcd may have passed ours by 
 Lists are slow just when an API server is in trouble, so they have their own thread, and the watch keeps running.
 """
 
-from __future__ import annotations
-
 import math
 import threading
 import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import partial
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from webhook.common.kube.client import Client
 from webhook.common.kube.errors import NO_CREDENTIAL, NO_RESPONSE, ApiError
@@ -40,8 +38,6 @@ from webhook.common.kube.store import Store
 from webhook.common.kube.watch import Watch
 from webhook.common.runtime.backoff import backoff, jittered
 from webhook.common.runtime.log import Log, format_stack
-
-T = TypeVar("T")
 
 _INITIAL_RETRY_SECONDS, _MAX_RETRY_SECONDS = 0.2, 10.0
 _MAX_RELIST_RETRY_SECONDS = 30.0
@@ -89,7 +85,7 @@ class _Retries:
 
 
 @dataclass(slots=True)
-class _Listing(Generic[T]):
+class _Listing[T]:
     """A list in progress."""
 
     started_at: float
@@ -102,7 +98,7 @@ class _Listing(Generic[T]):
     """The version of the last event of each object that the watch has reported since."""
 
 
-class Informer(Generic[T]):
+class Informer[T]:
     """Lists and watches the collection at `path`, and lists again if the watch may have missed changes.
 
     `labels` and `fields` are selectors that the server applies. `name` identifies the informer in logs.

@@ -4,22 +4,18 @@ The rules come from client-go: `tools/clientcmd/loader.go` merges files, and `to
 the context.
 """
 
-from __future__ import annotations
-
 import json
 from base64 import b64decode
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 import yaml
 
 from webhook.common.kube.errors import ConfigError
 from webhook.common.runtime.files import LatestContent
-
-T = TypeVar("T")
 
 _SECTIONS = {"clusters": "cluster", "users": "user", "contexts": "context"}
 
@@ -52,7 +48,7 @@ class Entry:
             raise self.error(f"has a `{key}` that is not a string; put it in quotes")
         return value or ""
 
-    def list_of(self, key: str, kind: type[T]) -> list[T]:
+    def list_of[T](self, key: str, kind: type[T]) -> list[T]:
         """Return a list of strings or of maps, or [] if it is missing."""
         values = self.fields.get(key) or []
         if not isinstance(values, list) or not all(isinstance(value, kind) for value in values):

@@ -1,7 +1,5 @@
 """Read a list in pages that fit into memory, however large tenants have made its objects."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from http import HTTPStatus
 from typing import Any

@@ -1,7 +1,5 @@
 """Build and parse paths of the Kubernetes API."""
 
-from __future__ import annotations
-
 from http import HTTPStatus
 from urllib.parse import quote
 

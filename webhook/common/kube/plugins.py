@@ -4,8 +4,6 @@
 lets the plugin consume piped input, ignores `interactiveMode`, and crashes if a plugin fails in a terminal.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

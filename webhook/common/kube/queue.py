@@ -9,23 +9,18 @@ It follows the rules of client-go's workqueue:
 Unlike there, the tenants that the keys belong to take turns (`turns.py`).
 """
 
-from __future__ import annotations
-
 import heapq
 import itertools
 import math
 import threading
 import time
 from collections.abc import Callable, Hashable
-from typing import Generic, TypeVar
 
 from webhook.common.kube.turns import Turns
 from webhook.common.runtime.backoff import backoff
 
-K = TypeVar("K", bound=Hashable)
 
-
-class WorkQueue(Generic[K]):
+class WorkQueue[K: Hashable]:
     """A queue of keys for any number of workers, of which one tenant gets at most `max_per_tenant`."""
 
     def __init__(

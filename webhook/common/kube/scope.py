@@ -1,16 +1,12 @@
 """Watch a kind of object in the whole cluster, or in each namespace of a list."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Collection, Iterator, Mapping
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from webhook.common.kube.client import Client
 from webhook.common.kube.informer import Informer
 from webhook.common.kube.paths import path_to
-
-T = TypeVar("T")
 
 _SYNC_CHECK_SECONDS = 0.05
 
@@ -21,7 +17,7 @@ def collection_paths(api: str, resource: str, namespaces: Collection[str]) -> di
     return paths or {"": f"{api}/{resource}"}
 
 
-class ScopedInformer(Generic[T]):
+class ScopedInformer[T]:
     """Runs one informer for each of the `paths` of `collection_paths`, and has one `store` for all of them.
 
     A namespace can lose its permissions, for example when it is deleted. That must not stop the others, so `synced`
@@ -81,7 +77,7 @@ class ScopedInformer(Generic[T]):
             each.stop()
 
 
-class _Stores(Mapping[str, T]):
+class _Stores[T](Mapping[str, T]):
     """Joins the stores of several namespaces. As with each of them, any thread may read it."""
 
     def __init__(self, stores: Mapping[str, Mapping[str, T]]) -> None:

@@ -1,7 +1,5 @@
 """Build the `Access` for the pod's ServiceAccount, which the kubelet mounts as files."""
 
-from __future__ import annotations
-
 import os
 import ssl
 from pathlib import Path

@@ -1,14 +1,9 @@
 """A view of an informer's cache that other threads can read while it changes."""
 
-from __future__ import annotations
-
 from collections.abc import ItemsView, Iterator, Mapping, ValuesView
-from typing import TypeVar
-
-T = TypeVar("T")
 
 
-class Store(Mapping[str, T]):
+class Store[T](Mapping[str, T]):
     """Maps "namespace/name" (or "name") to projections. Any thread may read it: iteration uses an atomic copy."""
 
     def __init__(self, objects: dict[str, T]) -> None:

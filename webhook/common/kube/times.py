@@ -1,7 +1,5 @@
 """Format API timestamps, and read a monotonic clock that is safe for leases."""
 
-from __future__ import annotations
-
 import time
 from datetime import UTC, datetime
 

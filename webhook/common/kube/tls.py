@@ -4,8 +4,6 @@ The rules come from `transport/transport.go` of client-go, and from Go's `crypto
 and differ between its versions.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import ssl

@@ -4,8 +4,6 @@ The proxy rules are those of https://pkg.go.dev/golang.org/x/net/http/httpproxy,
 It is imported when it is first needed, because that takes a third of a second.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

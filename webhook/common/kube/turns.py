@@ -1,17 +1,12 @@
 """Order the waiting keys of a work queue, so that no tenant delays the others however many keys it has."""
 
-from __future__ import annotations
-
 from collections import Counter, OrderedDict
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass, field
-from typing import Generic, TypeVar
-
-K = TypeVar("K", bound=Hashable)
 
 
 @dataclass(slots=True)
-class _Line(Generic[K]):
+class _Line[K: Hashable]:
     """The waiting keys of one tenant, in the order of their arrival."""
 
     urgent: OrderedDict[K, None] = field(default_factory=OrderedDict)
@@ -21,7 +16,7 @@ class _Line(Generic[K]):
         return len(self.urgent) + len(self.ordinary)
 
 
-class Turns(Generic[K]):
+class Turns[K: Hashable]:
     """Serves tenants in rotation, each with at most `limit` workers at a time. It is not thread-safe."""
 
     def __init__(self, tenant_of: Callable[[K], Hashable], limit: float) -> None:

@@ -4,8 +4,6 @@
 model; it silently skips invalid lines; it reconnects without a delay; and it waits forever on a dead connection.
 """
 
-from __future__ import annotations
-
 import contextlib
 import threading
 from collections.abc import Callable, Iterator
@@ -54,7 +52,7 @@ class Watch(contextlib.AbstractContextManager["Watch"]):
         try:
             event = orjson.loads(line)
             event_type, raw = event["type"], event["object"]
-        except (orjson.JSONDecodeError, KeyError, TypeError):
+        except orjson.JSONDecodeError, KeyError, TypeError:
             message = "the watch sent a line that is not an event"
             raise ApiError(NO_RESPONSE, "BadEvent", message, call=self._call) from None  # The cause contains the line.
         if event_type == "ERROR":

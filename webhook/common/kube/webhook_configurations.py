@@ -3,8 +3,6 @@
 The label is the owner's consent. It is part of every request, so configurations without it are never read or written.
 """
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Compare values, and match the items of an old and a new list."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from typing import Any
@@ -17,9 +15,9 @@ def json_equal(left: Any, right: Any) -> bool:
     if kind is dict:
         if type(right) is not dict:
             return False
-        return left.keys() == right.keys() and all(map(json_equal, left.values(), map(right.get, left)))
+        return left.keys() == right.keys() and all(map(json_equal, left.values(), map(right.get, left), strict=True))
     if kind is list:
-        return type(right) is list and len(left) == len(right) and all(map(json_equal, left, right))
+        return type(right) is list and len(left) == len(right) and all(map(json_equal, left, right, strict=True))
     return bool(left == right) and (kind is bool) is (type(right) is bool)
 
 

@@ -1,7 +1,5 @@
 """Read manifests from files, directories and standard input, one document at a time."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -8,8 +8,6 @@ Most of an injected workload consists of new lines, which `write.py` is known to
 comparison therefore parses a sketch of the result, in which a placeholder stands for each large new value.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -70,7 +68,7 @@ def edit_text(part: YamlDocument, old: Any, new: Any) -> str | None:
         if not editor.change(part.root, old, new):
             return None
         return editor.result() if parses_to(editor.result(sketch=True), new, editor.placeholders) else None
-    except (_UnsupportedLayoutError, UnreadableInputError):
+    except _UnsupportedLayoutError, UnreadableInputError:
         return None
 
 

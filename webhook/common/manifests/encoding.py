@@ -1,7 +1,5 @@
 """Decode a file in any encoding that editors commonly use, and encode its new text the same way."""
 
-from __future__ import annotations
-
 import codecs
 import re
 

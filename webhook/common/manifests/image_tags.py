@@ -1,7 +1,5 @@
 """Replace image tags in a file, and keep every other character."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -40,7 +38,7 @@ def with_tags(document: Document, images: Mapping[FieldPath, str]) -> Document |
         for (start, end), tag in sorted(tags.items(), reverse=True):
             text = text[:start] + tag + text[end:]
         [changed] = parse(text, document.source, [])
-    except (UnreadableInputError, ValueError):  # YAML does not accept every JSON document.
+    except UnreadableInputError, ValueError:  # YAML does not accept every JSON document.
         return None
     return changed
 

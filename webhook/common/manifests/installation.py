@@ -4,8 +4,6 @@ installation.yaml is the Helm chart with its default values, rendered by `make i
 namespace, the image, the version, and a pull secret. So the chart stays the only source.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Sequence

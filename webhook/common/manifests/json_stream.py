@@ -1,7 +1,5 @@
 """Read a stream of JSON documents as kubectl does, and refuse what Go and Python read differently."""
 
-from __future__ import annotations
-
 import json
 import math
 import re

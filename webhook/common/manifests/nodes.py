@@ -4,8 +4,6 @@ Uses the event stream of PyYAML, not its loader: events have exact positions, pl
 does (`scalars.py`), and tags never construct objects. Aliases are expanded when a value is read.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Write documents as one YAML or JSON stream that kubectl can read. Unchanged text stays exactly as it is."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any

@@ -10,9 +10,8 @@ import math
 import re
 import struct
 from functools import lru_cache
-from typing import TypeAlias
 
-Scalar: TypeAlias = "str | int | float | bool | None"
+type Scalar = str | int | float | bool | None
 
 _KEYWORDS: dict[str, Scalar] = {
     **dict.fromkeys(("y", "Y", "yes", "Yes", "YES", "true", "True", "TRUE", "on", "On", "ON"), True),

@@ -4,8 +4,6 @@ With `postBuild`, Flux replaces each `${NAME}` and `$$` in the whole text of an 
 (fluxcd/pkg, kustomize/kustomize_varsub.go, `SubstituteVariables`). It leaves `$NAME` and `$(NAME)` alone.
 """
 
-from __future__ import annotations
-
 import json
 
 MARKER, DISABLED = "kustomize.toolkit.fluxcd.io/substitute", "disabled"

@@ -1,7 +1,5 @@
 """Suggest a fix for syntax errors that are common in pasted or hand-edited manifests."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 
@@ -41,7 +39,6 @@ def json_hint(text: str, position: int) -> str:
     """Return a hint for a JSON syntax error at a position, or "" if the cause is unknown."""
     if text.startswith(_C_COMMENTS, position):
         return "JSON has no comments: remove it"
-    # Python 3.13 reports a trailing comma itself, and earlier versions report the bracket after it.
-    if any(_TRAILING_COMMA.match(text, start) for start in (position, len(text[:position].rstrip()) - 1)):
+    if _TRAILING_COMMA.match(text, position):
         return "remove the comma before the closing bracket"
     return yaml_hint(text, text.count("\n", 0, position))

@@ -3,8 +3,6 @@
 A fast path composes the text in C, without positions. If that is inconclusive, the text is parsed as usual.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import suppress
 from itertools import repeat

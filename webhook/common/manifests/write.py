@@ -1,7 +1,5 @@
 """Write values as YAML in block style, with sequences at the column of their key, like kubectl."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from webhook.common.manifests.scalars import literal_lines, render_scalar, render_text

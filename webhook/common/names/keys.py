@@ -1,7 +1,5 @@
 """The prefixes of annotations, and the keys, paths, and ids that several parts read or write."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,19 +1,15 @@
 """Describe a kind of name or value once, for parsing, for messages, and for its JSON schema."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from webhook.common.text import quote_value
 
-T = TypeVar("T")
-
 
 @dataclass(frozen=True, slots=True)
-class ValueKind(Generic[T]):
+class ValueKind[T]:
     """One kind of value, such as a port number or a package identifier."""
 
     name: str

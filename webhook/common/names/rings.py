@@ -5,8 +5,6 @@ A ring is identified by its namespace and its name. Pods in its namespace call i
 controller reads them.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Parse and validate container image references, and read the Habitat release in their tags."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 

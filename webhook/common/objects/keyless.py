@@ -3,8 +3,6 @@
 `serve` and the command line read it: new pods of these rings get no key either, because they could not join.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

@@ -4,8 +4,6 @@ The Supervisor gives `data` and `var` to the service only if it creates them (ha
 components/core/src/fs.rs, `create_svc_owned_dir`). A mount point belongs to root, so a hook's `chown` or `chmod` fails.
 """
 
-from __future__ import annotations
-
 import posixpath
 from collections.abc import Mapping, Sequence
 from typing import Any

@@ -5,8 +5,6 @@ WORKLOAD-HASH, and put that hash into a label of the pods (argoproj/argo-rollout
 `workloadRef` does so under its own name. Any other owner of a pod is its workload.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 

@@ -1,7 +1,5 @@
 """Read quantities such as 512Mi, without the `kubernetes` package, which the engine must not import."""
 
-from __future__ import annotations
-
 import re
 
 _FACTORS = {"": 1.0, "n": 1e-9, "u": 1e-6, "m": 1e-3}

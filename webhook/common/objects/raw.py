@@ -1,7 +1,5 @@
 """Read fields of objects that may be malformed."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

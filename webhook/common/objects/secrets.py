@@ -1,7 +1,5 @@
 """Find the Secrets that a pod uses."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

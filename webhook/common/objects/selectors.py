@@ -4,8 +4,6 @@ A selector matches if each entry of matchLabels and matchExpressions does. An em
 also matches if the label does not exist.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

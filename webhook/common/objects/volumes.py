@@ -1,7 +1,5 @@
 """Find the volume that contains a folder, and distinguish volumes that outlive a pod from those that do not."""
 
-from __future__ import annotations
-
 import posixpath
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Read the TOML files that describe public plans, and find the plan of a package."""
 
-from __future__ import annotations
-
 from importlib.resources import files
 
 import msgspec

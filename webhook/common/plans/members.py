@@ -1,7 +1,5 @@
 """Name and read the variables in which `new --clustered` lists the members of a cluster."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """Declare the keys of a plan's TOML file, which is a `Plan`. CONTRIBUTING.md says how to add one."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Iterable, Mapping, Sequence

@@ -4,8 +4,6 @@ A pod declares that in habitat.sh/leader-fenced-after. The settings of Redis can
 applies this rule to the settings that it prints, and the controller and `status` to those that Supervisors report.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Iterable, Mapping

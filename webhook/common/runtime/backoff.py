@@ -1,7 +1,5 @@
 """Compute the delay before a retry or a periodic request. Every retry in the project uses these functions."""
 
-from __future__ import annotations
-
 import random
 
 _MAX_EXPONENT = 64  # Larger exponents could overflow a float.

@@ -1,7 +1,5 @@
 """Identify the commit that this program was built from, and the image of its release. setup.py also uses this."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 from functools import cache
@@ -29,7 +27,7 @@ def commit() -> str:
         return abbreviate_revision(
             subprocess.run(command, capture_output=True, encoding="ascii", errors="replace", check=True).stdout.strip()
         )
-    except (OSError, subprocess.CalledProcessError):
+    except OSError, subprocess.CalledProcessError:
         return ""
 
 

@@ -1,7 +1,5 @@
 """Declare the exceptions that end a command with exit status 2, without importing click."""
 
-from __future__ import annotations
-
 from webhook.common.text import escaped_lines
 
 

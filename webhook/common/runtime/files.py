@@ -1,7 +1,5 @@
 """Replace files atomically, and detect that a file was replaced, including in a mounted Secret or ConfigMap."""
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import os

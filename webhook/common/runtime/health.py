@@ -1,16 +1,13 @@
 """Serve /livez, /readyz and /metrics. The webhook, the controller and the image builder share this blueprint."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
-from typing import TypeAlias
 
 from flask import Blueprint, Flask, Response
 
 from webhook.common.runtime.http.background import BackgroundServer
 from webhook.common.runtime.http.config import PortConfig
 
-Probe: TypeAlias = Callable[[], str | None]
+type Probe = Callable[[], str | None]
 """A health check. It returns None on success, or a sentence that says what is wrong."""
 
 _METRICS_TYPE = "text/plain; version=0.0.4; charset=utf-8"

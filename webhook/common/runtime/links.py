@@ -1,7 +1,5 @@
 """Make links in Markdown absolute, for readers outside the repository. setup.py and tools/release use this module."""
 
-from __future__ import annotations
-
 import re
 from posixpath import join, normpath
 

@@ -1,7 +1,5 @@
 """Log one JSON object per line to stdout, including messages from gunicorn and other libraries."""
 
-from __future__ import annotations
-
 import contextlib
 import logging
 import sys

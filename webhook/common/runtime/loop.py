@@ -1,7 +1,5 @@
 """Run periodic work in its own thread while this process is the leader."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable
 

@@ -4,12 +4,10 @@ Declaring a metric creates it, so a process exposes exactly what is declared. do
 rules and the dashboard are checked against these declarations.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, Literal, TypeAlias, TypeVar
+from typing import Any, Literal
 
 from prometheus_client import (
     CollectorRegistry,
@@ -30,10 +28,9 @@ from webhook.common.runtime.shared_metrics import SharedMetricStorage, SharedUsa
 
 PREFIX = "habitat_webhook_"
 
-M = TypeVar("M", Counter, Gauge, Histogram)
 
 MetricType = Literal["counter", "gauge", "histogram"]
-LabelValues: TypeAlias = Mapping[Any, str] | str
+type LabelValues = Mapping[Any, str] | str
 """Either maps each value of a label to its meaning ("" if it is obvious), or describes an open set of values.
 
 The keys are Any, because Mapping is invariant in its keys and most of them have a Literal type.
@@ -53,7 +50,7 @@ class Metric:
     """The upper bounds of a histogram's buckets."""
 
 
-Sample: TypeAlias = tuple[Metric, Sequence[str], float]
+type Sample = tuple[Metric, Sequence[str], float]
 """A metric, the values of its labels in the declared order, and a value."""
 
 
@@ -134,7 +131,7 @@ class MetricsRegistry:
         """Return the metrics in Prometheus' text format."""
         return generate_latest(self.registry)
 
-    def _declare(self, kind: type[M], metric: Metric, **options: Any) -> M:
+    def _declare[M: (Counter, Gauge, Histogram)](self, kind: type[M], metric: Metric, **options: Any) -> M:
         self.declared[metric.name] = metric
         collector = kind(metric.name, metric.doc, list(metric.labels), registry=self.registry, **options)
         if metric.labels and all(isinstance(values, Mapping) for values in metric.labels.values()):

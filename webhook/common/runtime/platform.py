@@ -1,7 +1,5 @@
 """Hide the differences between Windows and Unix from the command line. On Windows, it behaves as kubectl does."""
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import io

@@ -1,7 +1,5 @@
 """Read the limits of this process, and tune it for serving."""
 
-from __future__ import annotations
-
 import contextlib
 import ctypes
 import sys

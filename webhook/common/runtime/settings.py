@@ -5,8 +5,6 @@ derives its options from it: `tls_cert` becomes the flag `--tls-cert` and the va
 Flags override variables.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import field

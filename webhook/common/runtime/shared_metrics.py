@@ -4,8 +4,6 @@ Each process writes to its own row in shared memory, so no lock between processe
 sum of each column. A replacement worker takes over the row of its predecessor, so counters never decrease.
 """
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 import threading

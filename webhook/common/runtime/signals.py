@@ -1,7 +1,5 @@
 """Handle signals in a process that runs its work in threads."""
 
-from __future__ import annotations
-
 import os
 import signal
 import threading

@@ -1,7 +1,5 @@
 """Print output for people in the terminal's encoding, and output for programs in UTF-8."""
 
-from __future__ import annotations
-
 import codecs
 import io
 import os

@@ -1,7 +1,5 @@
 """Tell the rounds about Services, and request a round when one that a pod binds to has changed."""
 
-from __future__ import annotations
-
 from webhook.controller.core.controller import RingController
 from webhook.controller.core.feature import Feature
 from webhook.controller.rounds.feature import Rounds

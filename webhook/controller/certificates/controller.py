@@ -1,7 +1,5 @@
 """Run the certificate reconciler on its own thread while this process is the leader."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import UTC, datetime
 

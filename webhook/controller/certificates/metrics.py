@@ -1,7 +1,5 @@
 """The controller's metrics about certificates."""
 
-from __future__ import annotations
-
 import math
 from datetime import datetime
 from typing import Literal

@@ -6,8 +6,6 @@ the API server refuses its outdated bundle. Both Secrets are read before each st
 resourceVersion of its Secret.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace

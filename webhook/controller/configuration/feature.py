@@ -1,7 +1,5 @@
 """Watch the sources of configuration, and add the steps that read and deliver them."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from functools import partial
 from typing import Any

@@ -10,8 +10,6 @@ Argo CD and Flux leave a field alone that their manifests do not have. A tool th
 only for the next change, so the two never take turns.
 """
 
-from __future__ import annotations
-
 import hashlib
 import time
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Read the ConfigMaps and Secrets that configure pods, and report those that are missing or invalid."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Notify pods in waves that a mounted ConfigMap or Secret has changed (`webhook.rings.configuration.waves`)."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterable, Mapping, Sequence
 

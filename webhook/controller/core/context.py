@@ -1,10 +1,8 @@
 """Provide what the parts of the reconciler share, and the checks that all their writes go through."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import Any
 
 from webhook.common.findings.model import FindingKind
 from webhook.common.findings.writes import Write
@@ -17,8 +15,6 @@ from webhook.controller.core.metrics import CoreMetrics, Kind, Result
 from webhook.controller.core.settings import CoreSettings
 from webhook.controller.refusals import Reference, Refusals
 from webhook.rings.core.pods import RingPod
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,7 +37,7 @@ class RingContext:
         if not self.allowed():
             raise NotLeadingError
 
-    def write(self, kind: Kind, call: Callable[[], T], result_of: Callable[[ApiError], Result]) -> T:
+    def write[T](self, kind: Kind, call: Callable[[], T], result_of: Callable[[ApiError], Result]) -> T:
         """Call a write if this process leads, and count its result. Raise ApiError or NotLeadingError."""
         self.check_leading()
         try:

@@ -4,8 +4,6 @@ A standby keeps the same index but writes nothing to the API server, so it can t
 level-triggered: an event only names the ring to reconcile, so the next event makes up for a lost one.
 """
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """Define what the core tells the features that build on it."""
 
-from __future__ import annotations
-
 from webhook.common.names.rings import Ring
 from webhook.rings.core.pods import RingPod
 

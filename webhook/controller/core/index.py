@@ -1,7 +1,5 @@
 """Index the pods of every ring, as of the last watch event or the last response to a write, whichever is newer."""
 
-from __future__ import annotations
-
 import threading
 import time
 from collections import defaultdict

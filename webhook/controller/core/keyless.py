@@ -3,8 +3,6 @@
 Pods with a key and pods without one cannot join each other, so a running ring must stay as it is.
 """
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Callable, Collection

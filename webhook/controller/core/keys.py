@@ -6,8 +6,6 @@ shows whether a Secret exists. The ring's Service shows whose key it is: it name
 created, and stays when the ring is empty.
 """
 
-from __future__ import annotations
-
 import math
 import threading
 import time

@@ -1,7 +1,5 @@
 """Declare the metrics of the core. `../metrics.py` adds those of the features."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from webhook.common.runtime.metrics import MetricsRegistry

@@ -1,7 +1,5 @@
 """Write the peer lists that `plan_peers` returns, and measure how long new pods wait for them."""
 
-from __future__ import annotations
-
 import time
 
 from webhook.common.findings.ring_codes import RingCode

@@ -1,7 +1,5 @@
 """List the steps that reconcile one ring, the most urgent first."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field

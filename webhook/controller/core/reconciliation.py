@@ -4,8 +4,6 @@ Pods need their peers even if a quota forbids Secrets. So a failed attempt is re
 reconciliations of the ring neither retry it earlier nor reset its backoff.
 """
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Callable, Mapping, Sequence

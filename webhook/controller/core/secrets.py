@@ -1,7 +1,5 @@
 """Keep Secrets in existence, without permission to read them. A dry run of the creation shows whether one exists."""
 
-from __future__ import annotations
-
 import base64
 import math
 import time

@@ -1,7 +1,5 @@
 """Create, repair and delete the headless Services of rings."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterable, Mapping
 from datetime import datetime

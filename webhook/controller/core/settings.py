@@ -1,7 +1,5 @@
 """Declare the settings that the core uses. `../settings.py` adds all others."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from webhook.common.names.rings import shared_rings

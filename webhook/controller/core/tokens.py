@@ -1,7 +1,5 @@
 """Create the Secret with the managed gateway token in every namespace whose pods use it, and know these tokens."""
 
-from __future__ import annotations
-
 import math
 import time
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """Write labels and annotations of pods, several pods at a time."""
 
-from __future__ import annotations
-
 import time
 from collections import deque
 from collections.abc import Callable, Iterable

@@ -4,8 +4,6 @@ The webhook cannot look into an image, and the status of such a pod equals that 
 the kubelet's Events tell them apart.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping

@@ -4,8 +4,6 @@ The controller sees every pod of the cluster, so `suspect` and `find_uninjected`
 can afford a whole injection, whose outcome also tells these pods from those that the webhook would refuse today.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Cache the latest release in each Builder channel, and refresh the cache periodically."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterable, Mapping
 

@@ -1,11 +1,8 @@
 """Create the clients for Builder and registries, with the credentials and CAs from the settings."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from pathlib import Path
-from typing import TypeVar
 
 from webhook.common.runtime.log import Log
 from webhook.common.runtime.settings import flag
@@ -13,8 +10,6 @@ from webhook.controller.settings import ControllerSettings
 from webhook.packages.images.habitat.builder_client import BuilderClient
 from webhook.packages.images.http import HttpClient
 from webhook.packages.images.oci.registry import ImageChecker, load_allowed_registries
-
-T = TypeVar("T")
 
 _REQUEST_SPACING_SECONDS = 0.5
 """The minimum time between two requests. Builder allows 2 requests a second."""
@@ -79,7 +74,7 @@ class ClientCache:
             setting="follow.builderTokenSecret",
         )
 
-    def _try_read(self, setting: str, read: Callable[[], T]) -> T | None:
+    def _try_read[T](self, setting: str, read: Callable[[], T]) -> T | None:
         """Return the result of `read`, or log a warning and return None if the file of the setting is unusable.
 
         This is not fatal, because the file may appear or be corrected later.

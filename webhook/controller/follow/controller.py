@@ -4,8 +4,6 @@ One thread queries Builder and registries. Another one compares workloads with t
 for the API server, so that a slow Builder cannot delay the rollback of a failed rollout.
 """
 
-from __future__ import annotations
-
 import time
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Sequence

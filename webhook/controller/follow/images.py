@@ -1,7 +1,5 @@
 """Cache which images exist in registries, and request builds for the missing ones."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from http import HTTPStatus
@@ -80,7 +78,7 @@ def image_builder_client(address: str) -> RequestBuild:
             message = str(response.json()["message"])
         except HttpRequestError as error:
             return f"the image builder {error}"
-        except (ValueError, LookupError, TypeError):
+        except ValueError, LookupError, TypeError:
             return f"{url} answered {response.status_line}, which is not a response of an image builder"
         if response.status == HTTPStatus.ACCEPTED:
             return ImageBuilding(message)

@@ -1,7 +1,5 @@
 """The metrics about workloads that follow a channel."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Literal
 

@@ -1,7 +1,5 @@
 """Decide the next step for a workload that follows a channel. This module has no I/O and no clock."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
@@ -193,7 +191,7 @@ def _after_rollout(record: FollowRecord, now: datetime) -> FollowRecord:
 def _on_probation(record: FollowRecord, now: datetime) -> bool:
     try:
         return abs(now - datetime.fromisoformat(record.completed)) < PROBATION
-    except (TypeError, ValueError):  # The timestamp is missing or was edited.
+    except TypeError, ValueError:  # The timestamp is missing or was edited.
         return False
 
 

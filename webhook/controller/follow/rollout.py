@@ -1,7 +1,5 @@
 """Determine the stage of a rollout, as `kubectl rollout status` does (pkg/polymorphichelpers/rollout_status.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from enum import Enum

@@ -1,15 +1,10 @@
 """Schedule periodic queries. Failed queries back off, and namespaces take turns so that none is starved."""
 
-from __future__ import annotations
-
 import time
 from collections import Counter
 from collections.abc import Hashable, Iterable
-from typing import Generic, TypeVar
 
 from webhook.common.runtime.backoff import backoff, jittered
-
-K = TypeVar("K", bound=Hashable)
 
 MAX_DELAY_SECONDS = 900.0
 """The maximum delay before a failed query is retried, unless the server requests a longer one."""
@@ -22,7 +17,7 @@ _BATCHING_SHARE = 0.1
 """A query may be sent early by this share of the interval, so that queries are sent in batches."""
 
 
-class QuerySchedule(Generic[K]):
+class QuerySchedule[K: Hashable]:
     """Tracks when each query to one server is due. A successful query is repeated every `interval` seconds."""
 
     def __init__(self, interval: float) -> None:
@@ -92,7 +87,7 @@ class QuerySchedule(Generic[K]):
         return max(delay, min(retry_after, _MAX_RETRY_AFTER_SECONDS))
 
 
-def round_robin(queries: Iterable[tuple[str, K]]) -> list[K]:
+def round_robin[K: Hashable](queries: Iterable[tuple[str, K]]) -> list[K]:
     """Return each key once, in fair order: the first of every namespace, then the second, and so on."""
     counts: Counter[str] = Counter()
     turns: dict[K, int] = {}

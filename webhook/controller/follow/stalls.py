@@ -1,7 +1,5 @@
 """Detect rollouts that make no progress for too long."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterable, Mapping
 

@@ -1,7 +1,5 @@
 """The cached form of a workload that follows a channel, and the patch that updates it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Publish what the rounds find on each ring's Service, or remove that if no rounds run."""
 
-from __future__ import annotations
-
 from webhook.controller.core.controller import RingController
 from webhook.controller.core.feature import Feature
 from webhook.controller.core.reconciliation import Reconciliation

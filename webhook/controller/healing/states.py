@@ -1,7 +1,5 @@
 """Track the state of each ring, store it on the ring's Service, and write Events about problems for users."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Mapping, Sequence
 from collections.abc import Set as AbstractSet

@@ -1,7 +1,5 @@
 """Connect the leaders to the rounds and to the reconciler, or remove their labels if no rounds run."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from webhook.common.names.rings import Ring, is_shared

@@ -1,7 +1,5 @@
 """Keep the labels habitat.sh/leader and habitat.sh/follower on the right pods, and report changes of the leader."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Generator, Mapping, Sequence
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Store the records of a ring's leader groups on its Service, and write the Warnings about these groups."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from webhook.common.kube.election import NotLeadingError

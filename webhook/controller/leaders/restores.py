@@ -1,7 +1,5 @@
 """Give way to a restore from a backup. `rings/leaders/data/restores.py` has the decisions about its leaders."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 

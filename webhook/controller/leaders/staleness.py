@@ -4,8 +4,6 @@ A watch can be stale for a minute without an error, while the Lease is still ren
 from a stale list of pods.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from datetime import datetime
 

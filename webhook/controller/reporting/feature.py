@@ -1,7 +1,5 @@
 """Report outages and scaled plans periodically, and the groups whenever Prometheus scrapes."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterable
 

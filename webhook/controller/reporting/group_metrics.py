@@ -4,12 +4,9 @@ The series are computed when Prometheus scrapes the active controller, so they d
 `namespace` is that of the pods. A group in a shared ring has its series in each namespace where it has pods.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import TypeVar
 
 from webhook.common.names.rings import Ring
 from webhook.common.runtime.metrics import PREFIX, Metric, Sample
@@ -104,8 +101,6 @@ SERIES_PER_GROUP = len((STATE, LEADER, MEMBERS, WITH_DATA, MAJORITY)) + len(Chan
 """Each reason has its series from the start, because Prometheus does not count the first value as an increase."""
 
 MAX_SERIES = MAX_GROUPS * SERIES_PER_GROUP + MAX_WORKLOADS + 2 * MAX_INCIDENTS + MAX_NAMESPACES_OVER_LIMIT
-
-Key = TypeVar("Key", bound=tuple[str, ...])
 
 
 @dataclass(frozen=True, slots=True)
@@ -216,7 +211,7 @@ def _workload_of(pod: RingPod) -> tuple[str, str, str]:
     return pod.namespace, pod.workload.kind, pod.workload.name
 
 
-def _fair_share(keys: Iterable[Key], limit: int, omitted: Counter[str]) -> list[Key]:
+def _fair_share[Key: tuple[str, ...]](keys: Iterable[Key], limit: int, omitted: Counter[str]) -> list[Key]:
     """Select keys from their namespaces in turn, so the largest lose theirs first. Count the others in `omitted`."""
     turns: dict[str, int] = defaultdict(int)
     ranked = []

@@ -1,7 +1,5 @@
 """Report the groups that cannot serve. The controller reads no logs, so no output of a service reaches an Event."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

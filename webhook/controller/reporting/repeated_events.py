@@ -1,7 +1,5 @@
 """Write an Event when a problem of a workload begins, and repeat it while the problem lasts."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterable, Sequence
 

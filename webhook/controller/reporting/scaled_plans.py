@@ -1,7 +1,5 @@
 """Find public plans that run in several pods, and cannot. `kubectl scale` causes no admission review to say so."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 

@@ -1,7 +1,5 @@
 """Remember since when each workload has had no Ready pod, and store the long times on the rings' Services."""
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence

@@ -4,8 +4,6 @@ A pod can respond with anything, as slowly as it likes, so size and time are lim
 own HTTP client: libraries limit the time of each read, and not that of the whole response.
 """
 
-from __future__ import annotations
-
 import contextlib
 import re
 import socket
@@ -15,7 +13,6 @@ import time
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 from functools import partial
-from typing import Generic, TypeVar
 from urllib.parse import quote
 from weakref import WeakValueDictionary
 
@@ -72,11 +69,9 @@ _READY = b"\x05READY\x0bSocket-Type\x00\x00\x00\x04PUSH"
 _COMMAND, _LONG = 4, 2
 _MAX_SHORT_FRAME_BYTES = 255
 
-T = TypeVar("T")
-
 
 @dataclass(frozen=True, slots=True)
-class _Query(Generic[T]):
+class _Query[T]:
     """A GET request, and how its response is decoded."""
 
     path: str
@@ -186,14 +181,14 @@ class HttpGossipClient:
             return ProbeError.UNREACHABLE
         return None
 
-    def _query(self, pod: RingPod, query: _Query[T]) -> T | ProbeError:
+    def _query[T](self, pod: RingPod, query: _Query[T]) -> T | ProbeError:
         """Return the parsed response to a GET request, or the reason why there is none."""
         for token in self._tokens_of(pod) or ("",):
             if (response := self._query_with(token, pod, query)) is not ProbeError.TOKEN:
                 return response
         return ProbeError.TOKEN
 
-    def _query_with(self, token: str, pod: RingPod, query: _Query[T]) -> T | ProbeError:
+    def _query_with[T](self, token: str, pod: RingPod, query: _Query[T]) -> T | ProbeError:
         try:
             with contextlib.ExitStack() as held:
                 connection = open_connection(pod.address.partition(":")[0], pod.gateway.port, CONNECT_SECONDS)
@@ -213,13 +208,13 @@ class HttpGossipClient:
         except ConnectionRefusedError:
             return ProbeError.CLOSED
         # After an SSLError, the gateway may require a client certificate. The other errors mean it is no Supervisor.
-        except (ssl.SSLError, ValueError, RecursionError):
+        except ssl.SSLError, ValueError, RecursionError:
             return ProbeError.INVALID_RESPONSE
         except OSError:
             return ProbeError.UNREACHABLE
         return ProbeError.TOKEN if status == [b"401"] else ProbeError.INVALID_RESPONSE
 
-    def _get(
+    def _get[T](
         self, connection: socket.socket, pod: RingPod, query: _Query[T], token: str, held: contextlib.ExitStack
     ) -> bytearray:
         """Return the head and the body of a response, and close the connection. Raise OSError or TooLargeError.

@@ -6,8 +6,6 @@ So the controller keeps an idle connection to the gossip port of each member, an
 Where it cannot have one, it relies on Kubernetes and on its sweep.
 """
 
-from __future__ import annotations
-
 import resource
 import selectors
 import socket

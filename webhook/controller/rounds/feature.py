@@ -1,7 +1,5 @@
 """Request a round when a ring has changed, and pass its result on to the other features."""
 
-from __future__ import annotations
-
 import contextlib
 from collections import Counter
 from collections.abc import Callable

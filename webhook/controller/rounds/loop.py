@@ -4,8 +4,6 @@ A standby controller runs rounds too, because the active one may die together wi
 after something has happened to a leader group. While no controller is active, it keeps doing that, and repeats binds.
 """
 
-from __future__ import annotations
-
 import time
 from collections import Counter
 from collections.abc import Callable, Sequence

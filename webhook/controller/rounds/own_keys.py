@@ -7,8 +7,6 @@ A container keeps the key that the Secret had when it started, and no Supervisor
 controller remembers when each key was stored, and gives up a key that a Supervisor does not respond to.
 """
 
-from __future__ import annotations
-
 import math
 import time
 from collections import Counter, defaultdict

@@ -6,15 +6,10 @@ before Linux 5.8, which added that for TCP (`tcp_v4_err` in net/ipv4/tcp_ipv4.c)
 has ended. See `rings/observation/container_state.py` for the other evidence.
 """
 
-from __future__ import annotations
-
 import errno
 import socket
 import struct
 import sys
-
-_IP_RECVERR = 11
-"""This is the value in <linux/in.h>. The module `socket` of Python 3.11 lacks it."""
 
 
 def refuses(host: str, port: int, timeout: float) -> bool:
@@ -43,7 +38,7 @@ def _connect(connection: socket.socket, host: str, port: int, timeout: float) ->
     try:
         connection.settimeout(timeout)
         if sys.platform == "linux":
-            connection.setsockopt(socket.IPPROTO_IP, _IP_RECVERR, 1)
+            connection.setsockopt(socket.IPPROTO_IP, socket.IP_RECVERR, 1)
         connection.connect((host, port))
     except OSError as error:
         with connection:

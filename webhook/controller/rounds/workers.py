@@ -4,8 +4,6 @@ Probes of Supervisors can take seconds, so they run on threads of their own, and
 or for a Service.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Iterable
 from concurrent.futures import CancelledError, Future, ThreadPoolExecutor

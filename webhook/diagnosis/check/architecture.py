@@ -1,7 +1,5 @@
 """Find the nodes that cannot run the installation's image because of their architecture."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import suppress
 from itertools import islice

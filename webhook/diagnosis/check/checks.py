@@ -1,7 +1,5 @@
 """The checks that `habitat-webhook check` runs on an installation."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """Create a test pod as a dry run, to see whether the webhook injects it."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, field
 from enum import Enum, auto

@@ -1,7 +1,5 @@
 """Run a check, and turn its result into a finding."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

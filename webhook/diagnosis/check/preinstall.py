@@ -1,7 +1,5 @@
 """The checks that `habitat-webhook check --pre` runs before an installation."""
 
-from __future__ import annotations
-
 import orjson
 
 from webhook.common.findings.check_codes import CheckCode

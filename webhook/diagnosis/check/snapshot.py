@@ -1,7 +1,5 @@
 """Read what the checks need from a cluster. Each part is read once, when it is first used."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime

@@ -1,17 +1,13 @@
 """Keep responses of the API server for a moment, so that `status --watch` and the dashboard send few requests."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any
 
 from webhook.common.kube.errors import ApiError
 
 CACHE_SECONDS = 5.0
 """How long the objects that are not watched are cached: Secrets, nodes, disruption budgets and workloads."""
-
-T = TypeVar("T")
 
 
 class ResponseCache:
@@ -21,7 +17,7 @@ class ResponseCache:
         self._seconds = seconds
         self._entries: dict[object, tuple[float, Any]] = {}
 
-    def get(self, key: object, fetch: Callable[[], T], default: T, on_status: dict[int, T] | None = None) -> T:
+    def get[T](self, key: object, fetch: Callable[[], T], default: T, on_status: dict[int, T] | None = None) -> T:
         """Return a recently fetched value, or fetch it again.
 
         `on_status` gives the value that an HTTP error status stands for. After any other error, the previous value is

@@ -1,7 +1,5 @@
 """Read the defaults and the policy, to find the workloads whose next rollout would leave their data behind."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any

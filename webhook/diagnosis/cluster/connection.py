@@ -1,7 +1,5 @@
 """Connect to a cluster, and turn API errors into messages for the user."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from pathlib import Path

@@ -1,7 +1,5 @@
 """List the objects of a cluster for `habitat-webhook doctor`, and have each of them examined."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace

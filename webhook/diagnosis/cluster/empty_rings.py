@@ -3,8 +3,6 @@
 The controller cannot do this. It may not delete Secrets, and it keeps the Service that says which key a Secret has.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress

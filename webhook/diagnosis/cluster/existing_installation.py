@@ -1,7 +1,5 @@
 """Keep `install` and `uninstall` from changing another installation, or a namespace that is not theirs."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 Only the response 404, or a complete list, proves that an object is absent. Any other failure leaves it unknown.
 """
 
-from __future__ import annotations
-
 import re
 from base64 import b64decode
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Find the workloads that an autoscaler has scaled to zero, and will scale up again."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import partial
 from itertools import islice

@@ -1,7 +1,5 @@
 """Read the installed webhook: its entries, its settings, and its policy."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 

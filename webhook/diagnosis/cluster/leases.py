@@ -1,7 +1,5 @@
 """Find and read the Lease of the controller, as far as the user may."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from itertools import islice

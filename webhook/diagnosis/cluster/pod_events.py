@@ -1,7 +1,5 @@
 """Read the Events of pods that are not ready, and of their claims, with a few lists for any number of pods."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Read the logs of a few pods, to find out why they are not ready and whether their services keep restarting."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Collection
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """Follow the injected pods of a namespace change by change, for `habitat-webhook switchover`."""
 
-from __future__ import annotations
-
 import queue
 import time
 from collections.abc import Iterator

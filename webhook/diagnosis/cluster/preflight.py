@@ -1,7 +1,5 @@
 """Find out what a new workload will meet in its namespace, for `habitat-webhook new`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path

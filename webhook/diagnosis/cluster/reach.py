@@ -1,7 +1,5 @@
 """Read where the installation does not work: outside of watchNamespaces, and where it lacks its permissions."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from functools import partial

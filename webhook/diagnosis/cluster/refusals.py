@@ -1,7 +1,5 @@
 """Read what the API server refuses: the Events that quote it, and the workloads that these Events name."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field

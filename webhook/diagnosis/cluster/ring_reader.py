@@ -1,7 +1,5 @@
 """Read the rings of a cluster and the evidence for findings, for `status`, `ring`, `doctor` and the dashboard."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass, replace

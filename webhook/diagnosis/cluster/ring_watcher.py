@@ -1,11 +1,9 @@
 """Watch the rings of a cluster, for `status --watch` and the dashboard."""
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any
 
 from webhook.common.kube.informer import Informer
 from webhook.common.runtime.errors import CommandError
@@ -16,8 +14,6 @@ from webhook.diagnosis.status import client_services
 
 _SYNC_TIMEOUT_SECONDS = 60
 _DEBOUNCE_SECONDS = 0.2
-
-T = TypeVar("T")
 
 
 class RingWatcher:
@@ -37,7 +33,7 @@ class RingWatcher:
         if cluster.may_list("services"):
             self._services = self.watch("services", client_services.projection, name="services")
 
-    def watch(
+    def watch[T](
         self, resource: str, project: Callable[[Object], T | None], *, name: str, labels: str = "", fields: str = ""
     ) -> Informer[T]:
         """Watch a resource. Call this before `start`."""

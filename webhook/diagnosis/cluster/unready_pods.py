@@ -1,7 +1,5 @@
 """Gather the evidence about pods that are not ready, from their logs, their Events, and the objects that they mount."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """Track whether the informers of a command are connected, so that the command can mark its output as stale."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from webhook.common.runtime.log import Log

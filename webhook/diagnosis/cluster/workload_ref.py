@@ -1,7 +1,5 @@
 """Read the pod template of an Argo Rollout that has `workloadRef` (argoproj/argo-rollouts, rollout/templateref.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

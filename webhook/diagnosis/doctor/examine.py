@@ -1,7 +1,5 @@
 """Examine the objects of a cluster one at a time, and keep only the findings in memory."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Find the workloads that would be refused if all rules of a policy were enforced, or after an upgrade."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace

@@ -6,8 +6,6 @@ Kubernetes, such as `authorizer`, optional fields (`.?`) and `quantity()`. A con
 reported as unknown, and is never guessed.
 """
 
-from __future__ import annotations
-
 import importlib
 from collections.abc import Callable, Mapping
 from typing import Any
@@ -47,7 +45,7 @@ def _evaluate_with_library(expression: str, variables: Variables) -> Any:
         raise NotEvaluatedError(f"it needs a CEL library; install one with `{INSTALL_ADVICE}`") from None
     try:
         return cel.evaluate(expression, dict(variables))
-    except (KeyError, IndexError):
+    except KeyError, IndexError:
         raise
     except Exception as error:  # noqa: BLE001 - the library raises many types, and all of them mean the same here
         raise NotEvaluatedError(f"the CEL library does not understand it: {_library_message(error)}") from None

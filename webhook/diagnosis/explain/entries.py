@@ -1,7 +1,5 @@
 """Parse webhook configurations into their entries, which are the items of their `webhooks` lists."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any

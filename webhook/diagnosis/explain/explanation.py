@@ -3,8 +3,6 @@
 This module does no I/O. The caller provides the objects, the webhook entries and the settings.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from enum import Enum

@@ -1,7 +1,5 @@
 """Build the `InjectionContext` of a pod outside the webhook, from an installation's settings and policy."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 from webhook.admission.policy.policy import Policy

@@ -1,7 +1,5 @@
 """Read the settings of an installation from its Deployments and ConfigMaps."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import partial
 from itertools import pairwise

@@ -5,8 +5,6 @@ pkg/admission/plugin/webhook/generic/webhook.go, ShouldCallHook). The first one 
 condition decides even if another one cannot be evaluated (pkg/admission/plugin/webhook/matchconditions/matcher.go).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import Enum

@@ -1,7 +1,5 @@
 """Summarize what an injection added to a pod."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

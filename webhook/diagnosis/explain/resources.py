@@ -1,7 +1,5 @@
 """Map the kinds of workloads to their names in kubectl and to their API paths."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from webhook.common.kube.paths import path_to

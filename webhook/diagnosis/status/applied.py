@@ -1,7 +1,5 @@
 """Note the groups that have values or files which only their ring stores, and the pods that may lack those values."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from webhook.common.findings.model import Finding

@@ -1,7 +1,5 @@
 """Recognize an image that is not built for the architecture of its node."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 

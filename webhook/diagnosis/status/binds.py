@@ -4,8 +4,6 @@ The controller reports what it knows. It reads neither endpoints nor the Service
 those are read with the user's own permissions.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Read PodDisruptionBudgets, and find those that select a pod."""
 
-from __future__ import annotations
-
 import json
 from collections import defaultdict
 from collections.abc import Iterable, Mapping

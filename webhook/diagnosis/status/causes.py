@@ -3,8 +3,6 @@
 `log_patterns` derives them from the Supervisor's log.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """Find the pods that each of the users' Services selects."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass

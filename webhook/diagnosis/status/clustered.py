@@ -1,7 +1,5 @@
 """Find members that cannot resolve each other, and public plans that lack the names or the volumes that they need."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Find configuration that is missing or invalid, that breaks new pods, or that running pods do not have."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial

@@ -3,8 +3,6 @@
 `services.py` checks the other two: that readiness includes replication, and that a disruption budget exists.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Container, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace

@@ -3,8 +3,6 @@
 The rules of an eviction are in kubernetes/kubernetes, pkg/registry/core/pod/storage/eviction.go.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 

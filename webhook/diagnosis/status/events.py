@@ -1,7 +1,5 @@
 """Read an Event. Anyone who may create Events can choose their content."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Build the report on all rings from their pods, their Services, and the Secrets that exist."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Container, Iterable, Mapping, Sequence
 from typing import Any

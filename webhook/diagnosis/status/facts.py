@@ -1,7 +1,5 @@
 """Derive the facts about one ring that both the rules and the report need."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass

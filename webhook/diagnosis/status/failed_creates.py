@@ -5,8 +5,6 @@ creates the pods must still lack some. A ReplicaSet also has the condition Repli
 (calculateStatus in pkg/controller/replicaset/replica_set_utils.go). For other kinds, a newer pod shows that.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass

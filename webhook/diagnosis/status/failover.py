@@ -1,7 +1,5 @@
 """Estimate for how long a leader group accepts no writes after the node of its leader has died."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Find services that do not run or that keep restarting, and say which hook fails."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import replace

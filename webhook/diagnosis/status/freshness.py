@@ -1,7 +1,5 @@
 """Decide whether a controller keeps the report on a ring fresh, and promise nothing that needs one if none does."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import replace

@@ -4,8 +4,6 @@ A gateway shows the whole configuration of its own service, and the exported val
 Without peers, it has those only of the Services that it binds to.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 

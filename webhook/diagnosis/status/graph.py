@@ -1,7 +1,5 @@
 """Build a graph from the peer lists of one ring."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 

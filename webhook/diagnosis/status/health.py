@@ -4,8 +4,6 @@ The controller's report is a few seconds old, and is not updated while the contr
 corrects it. The text, the JSON, the dashboard and the findings all use its verdict.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """Explain the problems that come from a pod's image, into which the webhook cannot look."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Describe one leader group, and find out why it has no leader or cannot replace the one that it has."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

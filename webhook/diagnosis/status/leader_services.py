@@ -1,7 +1,5 @@
 """Find the users' Services that select the leader among pods of which none can get the leader label."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 
 from webhook.common.findings.model import Finding

@@ -1,7 +1,5 @@
 """The rules about leader groups: whether each has a leader, and which pods have its data."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from webhook.admission.protection import ReplicationCheck

@@ -1,7 +1,5 @@
 """Read from a controller's Lease when the controller last showed that it runs."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Report the permissions that the installation lacks, and promise no repair that the controller cannot make."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -5,8 +5,6 @@ line may contain a ring key or a password. A reason therefore never repeats a li
 from known positions.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass

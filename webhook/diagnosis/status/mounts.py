@@ -3,8 +3,6 @@
 The status of such a pod only says ContainerCreating. The kubelet names the cause in a FailedMount Event.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 

@@ -3,8 +3,6 @@
 Their rules are not evaluated, because a team may not read the labels and addresses of the controller's pods.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from typing import Any

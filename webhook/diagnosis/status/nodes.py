@@ -1,7 +1,5 @@
 """Read from the labels of nodes in which zones they are, and which of them Karpenter may remove."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any

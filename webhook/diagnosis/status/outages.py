@@ -1,7 +1,5 @@
 """Report the groups that cannot serve, with the words of their health check and of their service."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace

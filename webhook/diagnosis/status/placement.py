@@ -1,7 +1,5 @@
 """Find leader groups and clusters that would not survive the failure of one node, or of one zone."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import islice

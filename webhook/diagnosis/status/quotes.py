@@ -4,8 +4,6 @@ The kubelet and the scheduler write their reasons into the pod's status, or only
 that is not bound is in the Events of that claim.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Detect WriteRefused: the API server refuses a write of the controller. `findings.writes` describes the Events."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass

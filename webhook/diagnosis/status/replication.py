@@ -1,7 +1,5 @@
 """Say what is known about the replication in a leader group, for `status`, `doctor` and `switchover`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

@@ -3,8 +3,6 @@
 The values of the enums appear in the JSON output, so they must not change.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import Enum

@@ -1,10 +1,8 @@
 """Read what the controller has published on a ring's Service, and compare it with the current pods."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
-from typing import Any, TypeVar
+from typing import Any
 
 from webhook.common.names.rings import Ring
 from webhook.rings.core import service
@@ -15,7 +13,6 @@ from webhook.rings.reporting.health import NameSample, RingHealth
 from webhook.rings.reporting.health_json import from_text
 
 RingService = Mapping[str, Any]
-Key = TypeVar("Key")
 
 
 def read_service_state(ring_service: RingService | None) -> service_state.ServiceState:
@@ -72,7 +69,7 @@ class CurrentPods:
             binds=self._values(group.binds),
         )
 
-    def _values(self, samples: Mapping[Key, NameSample]) -> dict[Key, NameSample]:
+    def _values[Key](self, samples: Mapping[Key, NameSample]) -> dict[Key, NameSample]:
         return {key: current for key, sample in samples.items() if (current := self._names(sample))}
 
     def _names(self, sample: NameSample) -> NameSample:

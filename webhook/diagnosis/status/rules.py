@@ -10,8 +10,6 @@ The rules also report what a running controller repairs within seconds, because 
 While pods start or terminate, such a finding is only the note RingChanging, so that no planned operation is an error.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace

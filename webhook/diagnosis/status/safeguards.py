@@ -1,7 +1,5 @@
 """Read which probes, volumes and tokens protect the service of a pod."""
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Mapping

@@ -3,8 +3,6 @@
 The patterns were observed on real Supervisors (tests/diagnosis/status/observed).
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass

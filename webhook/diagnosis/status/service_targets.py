@@ -1,7 +1,5 @@
 """Check what the clients of a Service get: a port that listens, and one set of data."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 

@@ -1,7 +1,5 @@
 """Find services that no probe checks, or whose data is not protected."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """Explain why a pod is not ready, from the status of its Supervisor's container and the end of its log."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import Enum, auto

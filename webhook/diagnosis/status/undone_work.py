@@ -4,8 +4,6 @@ A team sees that in its own namespace, although it may not read the Lease. Each 
 work can have arisen, so that no controller is blamed for a change that has only just happened.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Report what depends on a namespace that the installation's `watchNamespaces` leaves out."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator
 

@@ -1,7 +1,5 @@
 """Read how a StatefulSet or a DaemonSet replaces its pods. The pods do not show that."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Recognize a hook that fails because of the owner of its volume, or because of fsGroup, and give the cure."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Create the base of all pages: an application that serves their files to this machine only, with errors in JSON."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -4,8 +4,6 @@ The Supervisor only binds to service groups. So each pod gets a group of its own
 tells its Supervisor that the only member of this group has the address of the Service (webhook/rings/binds).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Self

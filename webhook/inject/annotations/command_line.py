@@ -5,8 +5,6 @@ values takes every word up to the next flag, `--flag=value` takes one value, and
 is an error.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 

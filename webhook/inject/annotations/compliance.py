@@ -5,8 +5,6 @@ admission, but an entry of `env` takes precedence over them. If a rule limits an
 variables that could bypass the rule to an empty value.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable, Mapping
 from typing import Any, NamedTuple
 

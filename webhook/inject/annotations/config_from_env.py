@@ -5,8 +5,6 @@ for the value of a variable. `webhook/inject/config_script.py` fills it in. Unti
 starts without its values.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Any, NamedTuple

@@ -3,8 +3,6 @@
 See testbed/supervisor.md#command-line.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from webhook.common.findings.pod_warnings import PodWarning

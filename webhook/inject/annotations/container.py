@@ -1,7 +1,5 @@
 """The settings that the target container makes itself, in addition to the annotations of its pod."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 

@@ -1,7 +1,5 @@
 """The inputs of an injection other than the pod, as plain values."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 

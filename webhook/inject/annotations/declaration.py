@@ -1,7 +1,5 @@
 """The building blocks with which `options.py` declares an annotation."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Any, Literal
 

@@ -1,7 +1,5 @@
 """The conditions that a policy rule places on a pod's settings, and how a pod violates them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from enum import Enum

@@ -4,8 +4,6 @@ Annotations are stricter than the Supervisor. A flag is refused only if every Su
 unusual values cause a warning (testbed/supervisor.md#command-line).
 """
 
-from __future__ import annotations
-
 import re
 from itertools import islice
 

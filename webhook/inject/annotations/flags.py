@@ -1,7 +1,5 @@
 """The flags of `hab sup run`, as of Supervisor 2.1.78 (testbed/supervisor.md#command-line)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import Enum

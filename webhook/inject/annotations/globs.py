@@ -3,8 +3,6 @@
 A match takes one pass over the text, whatever the pattern. Regular expressions can take exponential time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Self

@@ -4,8 +4,6 @@ Such a pod is not injected, so its annotations, the defaults, and the forced val
 its command, args, and variables set, and treat it as `entrypoint: custom`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any

@@ -4,8 +4,6 @@ A kind is stricter than the Supervisor if the Supervisor would fail later with a
 (testbed/supervisor.md#names).
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

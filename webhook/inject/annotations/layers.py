@@ -1,7 +1,5 @@
 """Apply values from several sources, strongest first, and report those that are overridden or unknown."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from typing import Any

@@ -7,8 +7,6 @@ playground, `habitat-webhook annotations`, and docs/reference/annotations.md are
 The names of the fields are a stored format: they are the names of the annotations, and part of the digest in a pod.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, fields, replace
 from typing import Any

@@ -4,8 +4,6 @@ The Supervisor exits if a flag is set twice, so the webhook cannot add a flag th
 labels must therefore follow the user's value.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from ipaddress import ip_address
 from typing import Any

@@ -6,8 +6,6 @@ the members, where only the controller connects. A key of its own would also wor
 would make its exports bypass the rule that only pods with the ring's key get them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 

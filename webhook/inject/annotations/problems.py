@@ -1,7 +1,5 @@
 """Problems for the user to correct. All of them are collected and reported at once."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from webhook.common.findings.warning import WarningKind

@@ -4,8 +4,6 @@ The order of precedence is (docs/reference/policy.md#who-wins): values that the 
 args and env, the pod's annotations, namespace defaults, policy defaults, and built-in defaults.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

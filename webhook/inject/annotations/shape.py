@@ -4,8 +4,6 @@ The API server only sends pods that it has decoded, so the webhook checks types 
 can contain `value: 6379` or `value: yes` where Kubernetes expects a string, so the command line checks them first.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from itertools import islice

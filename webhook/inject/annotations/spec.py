@@ -1,7 +1,5 @@
 """The resolved settings of a pod's Supervisor, which `resolve.py` builds and `webhook.inject` turns into a patch."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Mapping
 from itertools import combinations

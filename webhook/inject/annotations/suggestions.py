@@ -4,8 +4,6 @@ Each kind of value has a list of common mistakes. They are corrected in turn unt
 suggestion is always valid.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple

@@ -5,8 +5,6 @@ integers. A scan of the valid text finds those, and the syntax that TOML 1.1 has
 in the text. Python's tomllib reads TOML 1.0, but needs 300 MB for a dotted key of 16 KB.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from enum import Enum, auto

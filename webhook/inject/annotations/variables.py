@@ -5,8 +5,6 @@ and args see the result (kubernetes pkg/kubelet/kubelet_pods.go, third_party/for
 Secret, a ConfigMap, `envFrom` or a Service are not in the pod, so they are not known at admission.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """Weekly time windows, such as `Mon-Fri 09:00-17:00 Europe/Berlin`."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 
@@ -70,5 +68,5 @@ def _parse_zone(name: str | None) -> str:
 
     try:
         return str(ZoneInfo(name))
-    except (ValueError, OSError, KeyError):  # the file does not exist, or has no time zone
+    except ValueError, OSError, KeyError:  # the file does not exist, or has no time zone
         raise ValueError(f"{quote_value(name)} is not a time zone") from None

@@ -3,8 +3,6 @@
 A wrapper is a command, such as `tini` or a shell script, that starts the Supervisor and passes arguments on to it.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 

@@ -1,7 +1,5 @@
 """Load the scripts that run in users' containers. README.md in this folder says when each one runs."""
 
-from __future__ import annotations
-
 import re
 from importlib.resources import files
 

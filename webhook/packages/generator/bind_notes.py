@@ -1,7 +1,5 @@
 """List what the binds of a generated manifest lack, and what a rollout of the other services does to the workload."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from webhook.common.findings.links import DOCS_URL

@@ -3,8 +3,6 @@
 Such a service keeps its own consensus. It gets names that last, volumes, and a safe pace, but no hooks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 

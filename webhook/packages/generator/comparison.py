@@ -4,8 +4,6 @@ No other module reports a change, so none has to remember to. A note shows value
 secret: an image, the number of replicas, and the spec of a Service or a PodDisruptionBudget.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Say when the pods of a generated manifest will lose their data, or will not share it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from webhook.common.commands import command

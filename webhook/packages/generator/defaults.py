@@ -13,8 +13,6 @@ A group that may exist gets a manifest only if there is no cluster to read, if t
 it has no state. webhook/cli/commands/new.py refuses the other cases.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Warn if the image of the manifest is older than the running one, as far as their tags show that."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Describe what a cluster already has of a workload. webhook/diagnosis/cluster/existing_workload.py reads it."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Convert between an object of the manifest and single fields, which can be compared and merged one by one."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Validate the flags of `habitat-webhook new`, alone and against the package."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

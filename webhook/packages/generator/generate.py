@@ -1,7 +1,5 @@
 """Generate the manifest of a workload from its package, the user's flags, and what the cluster has."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any

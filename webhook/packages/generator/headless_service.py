@@ -5,8 +5,6 @@ port, that is the Service for clients, below which CoreDNS resolves the pods, to
 plugin/kubernetes/kubernetes.go, `findServices`). Otherwise, the user may have added a Service of that name.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from webhook.common.commands import command

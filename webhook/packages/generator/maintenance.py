@@ -4,8 +4,6 @@ A workload that may already run gets neither without --recommended: the first re
 its disruption budget.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

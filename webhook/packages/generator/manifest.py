@@ -4,8 +4,6 @@ The YAML is assembled line by line, so that it reads like a hand-written file an
 fill in.
 """
 
-from __future__ import annotations
-
 import textwrap
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any

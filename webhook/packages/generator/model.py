@@ -1,7 +1,5 @@
 """The options of `habitat-webhook new`, and the names and ports that are derived from them."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import re

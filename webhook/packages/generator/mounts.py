@@ -1,7 +1,5 @@
 """Render the volumes and mounts: our hooks with their passwords and shared memory, a cluster's files, and var."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

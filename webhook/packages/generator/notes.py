@@ -1,7 +1,5 @@
 """List the settings that a generated manifest still needs in order to serve clients and keep its data."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import starmap

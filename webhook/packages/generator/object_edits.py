@@ -5,8 +5,6 @@ server refuses or ignores the pair. They also stay if a manifest has made them, 
 a manifest. A further label of a selector stays only if a manifest has had it. `comparison` names all other edits.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

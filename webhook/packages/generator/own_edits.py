@@ -8,8 +8,6 @@ proves an edit, and the new one would undo it in a workload that may keep data, 
 command wins, and `comparison` names the change.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from webhook.common.manifests.edit import edit_text, serialize_document

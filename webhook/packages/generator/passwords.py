@@ -1,7 +1,5 @@
 """Decide where the pods read their passwords and user.toml, and whether the manifest has a Secret for them."""
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

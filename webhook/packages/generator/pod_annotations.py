@@ -1,7 +1,5 @@
 """Render the annotations of the pod template that `habitat-webhook new` prints, with their comments."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 

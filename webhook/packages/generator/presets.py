@@ -4,8 +4,6 @@ A preset such as compaction or a login could harm a workload that runs. So only 
 it unasked. An annotation then marks the workload, so that the next run prints the same manifest.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

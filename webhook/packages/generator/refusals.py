@@ -1,7 +1,5 @@
 """Name the steps for the changes that `kubectl apply` cannot make to a live object."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

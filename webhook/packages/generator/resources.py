@@ -1,7 +1,5 @@
 """Choose the resource requests of a public plan, and say so if its memory does not fit its Java heap."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Iterator, Mapping

@@ -1,7 +1,5 @@
 """List the settings of a generated manifest that do not have the effect that the user may expect."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from webhook.common.findings.links import DOCS_URL

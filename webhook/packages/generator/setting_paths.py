@@ -1,7 +1,5 @@
 """Convert between a nested configuration and single settings, which can be compared and merged one by one."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Merge the settings of the command, of a public plan, and of the running workload into habitat.sh/config."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ An older Supervisor exits because of the flags, and `new` does not read the imag
 neither `habitat-webhook image` nor `hab pkg export container` would put such a Supervisor into an image of that name.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from webhook.common.objects.image_reference import ImageReference

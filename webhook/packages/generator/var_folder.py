@@ -1,7 +1,5 @@
 """Decide whether the volume of `--storage` also has the service's folder var, and say so if it should but does not."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from webhook.common.objects.raw import sequence

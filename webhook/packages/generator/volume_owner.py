@@ -3,8 +3,6 @@
 Without a volume, the service owns its folders `data` and `var`, and some hooks fail if they cannot run `chown` on them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from webhook.common.findings.links import DOCS_URL

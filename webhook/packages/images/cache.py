@@ -1,7 +1,5 @@
 """Manage the cache folder, which holds downloaded packages and the layers of builds in progress."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shutil

@@ -1,7 +1,5 @@
 """Determine which package and channel a workload follows. The controller and `outdated` share this logic."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Read and write the state of a workload that follows a channel. The controller stores it, and `status` shows it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

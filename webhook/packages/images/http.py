@@ -4,8 +4,6 @@ Each request has its own connection, and redirects go to the caller, so that cre
 urllib3's pools are not used, because they normalize signed URLs, and hide the socket until a response has begun.
 """
 
-from __future__ import annotations
-
 import io
 import socket
 import ssl

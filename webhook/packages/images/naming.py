@@ -1,7 +1,5 @@
 """Derive the name of a package's image from the destination that a user gives. `image` and `new` share these rules."""
 
-from __future__ import annotations
-
 from webhook.common.objects.image_reference import DOCKER_HUB, TAG, ImageReference
 from webhook.common.text import quote_value
 from webhook.packages.images.habitat.release import Package

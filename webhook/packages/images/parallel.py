@@ -1,16 +1,10 @@
 """Run a function on several items in threads, and stop at the first error."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterable
 from concurrent.futures import FIRST_EXCEPTION, ThreadPoolExecutor, wait
-from typing import TypeVar
 
 from webhook.common.runtime.platform import wait_interruptibly
-
-T = TypeVar("T")
-R = TypeVar("R")
 
 
 def available_cpus() -> int:
@@ -18,7 +12,9 @@ def available_cpus() -> int:
     return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
 
 
-def map_in_parallel(function: Callable[[T], R], items: Iterable[T], threads: int, stop: Callable[[], None]) -> list[R]:
+def map_in_parallel[T, R](
+    function: Callable[[T], R], items: Iterable[T], threads: int, stop: Callable[[], None]
+) -> list[R]:
     """Return the result for each item, in order.
 
     After the first error, pending calls are canceled, and `stop` is called to interrupt the running ones.

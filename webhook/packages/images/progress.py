@@ -1,7 +1,5 @@
 """Callback types with which downloads and builds report their progress."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext
 

@@ -1,7 +1,5 @@
 """Decide how often and how soon a request to Builder or to a registry is retried."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from webhook.common.runtime.backoff import backoff

@@ -1,7 +1,5 @@
 """Read small text files, regardless of the editor or operating system that saved them."""
 
-from __future__ import annotations
-
 import codecs
 from pathlib import Path
 

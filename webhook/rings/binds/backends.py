@@ -1,7 +1,5 @@
 """Find the exports of the pods to which a Service sends traffic, and give them the ports of the Service."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -3,8 +3,6 @@
 The controller keeps all Services of the cluster, and tenants can write a megabyte into each. So the fields are limited.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 No Kubernetes object shows all such changes. A check is one small request, and a quiet group costs one in each interval.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 

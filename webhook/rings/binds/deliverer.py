@@ -1,7 +1,5 @@
 """Plan the deliveries of one ring in each round."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace

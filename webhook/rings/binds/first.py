@@ -6,8 +6,6 @@ pod. Most packages restart when `first` changes, so it moves only if it must, an
 that serves.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
 

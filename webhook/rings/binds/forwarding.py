@@ -5,8 +5,6 @@ ring gets copies at once. A young ring gets one only if gossip has failed: a rum
 so it is lost for a Supervisor that restarts as the same member before it has saved the rumor.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from webhook.rings.binds.providers import Providers

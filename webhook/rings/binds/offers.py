@@ -3,8 +3,6 @@
 Problems are those of a new consumer. A running one keeps what it needs, and would hide them until its pod is replaced.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import orjson

@@ -1,7 +1,5 @@
 """Describe why the controller cannot make a bind work."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import StrEnum
 

@@ -1,7 +1,5 @@
 """Group the Supervisors that may get each other's Service rumors."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 

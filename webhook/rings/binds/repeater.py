@@ -9,8 +9,6 @@ and its cache may be stale. So it decides nothing:
 - It waits a moment for an active controller, and prefers what the pod's last container had to its cache.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace

@@ -4,8 +4,6 @@ That member never changes, so a rollout of the provider renders no file again. A
 replaced only by a complete one. So nothing that happens to the Service or to its pods stops a running consumer.
 """
 
-from __future__ import annotations
-
 import orjson
 
 from webhook.rings.binds.offers import Offer

@@ -4,8 +4,6 @@ Only Services say which is which, and a preview usually has one, too. So the Ser
 Without one, the version that a consumer already uses counts as the one that serves.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from itertools import takewhile
 

@@ -3,8 +3,6 @@
 The report of an old ring has megabytes. So a Supervisor is asked for one only if it is new, or has changed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple

@@ -6,8 +6,6 @@ other, and zeros for one that it does not know. Without a generation, a copy cou
 changed since the kubelet filled the volume from which it was made.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Describe the speed of waves. Commands load this with the controller's settings, so it imports no other module."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 

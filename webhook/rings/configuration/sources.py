@@ -4,8 +4,6 @@ A pod mounts its user.toml, or copies it when it starts. The annotation habitat.
 it has: the one that it was last notified of (`config_waves`), or the one that it has copied (`outdated_config`).
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import json

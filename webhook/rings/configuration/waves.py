@@ -21,8 +21,6 @@ The annotation says what a pod runs. The state between two calls only controls t
 patch, and starts at most one wave too early.
 """
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence

@@ -6,8 +6,6 @@
 4. A list stays while its members run. It is emptied after the start, so that the next container waits for a new one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from webhook.inject.ring_wait import NO_MEMBERS, WAIT_SECONDS

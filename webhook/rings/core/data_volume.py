@@ -1,7 +1,5 @@
 """Find the volume on which a pod keeps the data of its service."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

@@ -11,8 +11,6 @@ revision ends in exactly 14 digits, so the name and the revision can always be s
 Each key is derived from the installation's master key, so a lost one can be derived again. No message quotes a key.
 """
 
-from __future__ import annotations
-
 import base64
 import re
 import secrets

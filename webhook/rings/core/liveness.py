@@ -1,7 +1,5 @@
 """Derive from a pod for how long its service can outlast a Supervisor that hangs."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 from typing import Any

@@ -20,8 +20,6 @@ in a small ring. When a pod ends, the lists that name it are written again, thre
 tests/controller/rings/test_model.py shows what lists cannot repair.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Container, Iterable
 from dataclasses import dataclass, field

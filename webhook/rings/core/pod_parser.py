@@ -4,8 +4,6 @@ Tenants can write a megabyte into most fields, so strings that are too long for 
 accepts any object, and never raises an exception.
 """
 
-from __future__ import annotations
-
 import math
 import sys
 from collections.abc import Iterator, Mapping, Sequence
@@ -419,5 +417,5 @@ def pod_owner(metadata: Mapping[str, Any]) -> Owner:
 def _parse_time(text: Any) -> float | None:
     try:
         return datetime.fromisoformat(text).timestamp()
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return None

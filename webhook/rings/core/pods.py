@@ -3,8 +3,6 @@
 A pod from the API has 5 to 15 KiB, and ten times that as Python objects. A RingPod has about 1 KiB.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Reduce a pod to what a Service selects it by. Tenants can write a megabyte of labels, so the fields are limited."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass

@@ -11,8 +11,6 @@ and gateway listen on 0.0.0.0. In a dual-stack cluster that prefers IPv6, the na
 addresses only. A cluster without IPv4 refuses the Service, and no ring can form in it.
 """
 
-from __future__ import annotations
-
 import copy
 import re
 from collections.abc import Iterator, Mapping

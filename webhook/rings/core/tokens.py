@@ -4,8 +4,6 @@ A token is derived, so a deleted Secret comes back the same, and the controller 
 ring has its own. The derivation is a stored format: running Supervisors accept only the token that they started with.
 """
 
-from __future__ import annotations
-
 import base64
 
 from cryptography.hazmat.primitives.hashes import SHA256

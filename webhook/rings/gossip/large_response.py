@@ -5,11 +5,9 @@ Decoded whole, a response takes ten times its size. msgspec skips the parts that
 the type Raw undecoded. Only the entries that can still matter go on to `reported`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import replace
-from typing import Any, TypedDict, TypeVar
+from typing import Any, TypedDict
 
 import msgspec
 import orjson
@@ -28,8 +26,6 @@ from webhook.rings.gossip.reported import (
 from webhook.rings.gossip.reported_age import count_age
 from webhook.rings.gossip.reported_applied import NOTHING_APPLIED, ReportedApplied, parse_applied
 from webhook.rings.gossip.reported_services import MAX_EXPORTS_BYTES
-
-T = TypeVar("T")
 
 MAX_RESPONSE_VALUES = 500_000
 """This limits a response that is decoded whole. Each JSON value then takes up to 80 bytes, however short it is."""
@@ -108,7 +104,7 @@ class _CensusOwner(msgspec.Struct):
     local_member_id: str = ""
 
 
-def decode_whole(body: bytearray, parse: Callable[[Any], T]) -> T:
+def decode_whole[T](body: bytearray, parse: Callable[[Any], T]) -> T:
     """Decode and parse all of a response. Raise TooLargeError, or ValueError if it is invalid."""
     if sum(map(body.count, (b",", b":", b"[", b"{"))) > MAX_RESPONSE_VALUES:
         raise TooLargeError

@@ -3,8 +3,6 @@
 Any program in a pod can respond. So values that no Supervisor would send are omitted, and strings are limited.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Collection, Container, Mapping

@@ -1,7 +1,5 @@
 """Count what former members have left in the report of a Supervisor (testbed/supervisor.md#age)."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass

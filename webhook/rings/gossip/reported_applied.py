@@ -4,8 +4,6 @@ Their content may be secret, and is large, because JSON has each byte as a numbe
 testbed/supervisor.md#applied-configuration describes the response.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container, Iterator, Mapping, Sequence, Sized
 from dataclasses import dataclass, field
 from itertools import islice
@@ -90,5 +88,5 @@ def _as_bytes(numbers: object) -> bytes | None:
         return None
     try:
         return bytes(numbers)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return None

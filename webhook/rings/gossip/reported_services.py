@@ -4,8 +4,6 @@ Any program in a pod can respond, and the controller keeps these values for as l
 testbed/supervisor.md#binds describes the responses.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Container, Mapping
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ A frame is a protobuf `Wire {encrypted, nonce, payload}`, and its payload is a `
 messages do not justify a protobuf library. They are in Habitat's components/butterfly/protocols/newscast.proto.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from enum import IntEnum
 from typing import Any, NamedTuple

@@ -7,8 +7,6 @@ Kubernetes knows which pods are alive. Supervisors that have lost each other do 
 2. **Departures** say that a member's container has ended, because its pod is gone or has another Supervisor now.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
 from webhook.rings.gossip.reported import MembershipEntry, ReportedState

@@ -11,8 +11,6 @@
 Each round derives the phase anew from the record, so a controller that takes over needs nothing else.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from webhook.rings.leaders import rules, self_election, timings

@@ -3,8 +3,6 @@
 No rule depends on this. A slower pace only makes the controller notice things later.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from webhook.rings.leaders import rules, timings

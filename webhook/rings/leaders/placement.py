@@ -1,7 +1,5 @@
 """Find out whether a leader group survives the failure of any one node."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Sequence
 

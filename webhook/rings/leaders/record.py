@@ -4,13 +4,11 @@ The records of a ring are the annotation habitat.sh/leader-records of its Servic
 controllers. `status` and `switchover` read them, too. README.md, beside this file, has the format.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass
 from enum import StrEnum
-from typing import Any, TypeVar
+from typing import Any
 
 import orjson
 
@@ -31,8 +29,6 @@ _MAX_GROUPS_WITHOUT_DATA = 16
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,252}")
 _POSITION = re.compile(r"[0-9]{1,40}")
 _MEMBER_ID = re.compile(r"[ -~]{1,64}")
-
-E = TypeVar("E", bound=StrEnum)
 
 
 class Phase(StrEnum):
@@ -390,5 +386,5 @@ def _read_number(value: object) -> int:
     return value if isinstance(value, int) and 0 <= value < 1 << 64 else 0
 
 
-def _read_choice(value: object, default: E) -> E:
+def _read_choice[E: StrEnum](value: object, default: E) -> E:
     return next((choice for choice in type(default) if choice == value), default)

@@ -4,8 +4,6 @@ Many services copy everything from their leader, so one wrong leader erases the 
 these functions before it acts. The fault checker (testbed/rings/faults) judges it by the same rules.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 

@@ -4,8 +4,6 @@ That is the first election of every group. It is also every election of a group 
 or that has habitat.sh/leader-appointment: none. None of the rules protects such a group.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Decide what a controller without the Lease does for a group. It sends only messages that decide nothing."""
 
-from __future__ import annotations
-
 from webhook.rings.leaders import rules
 from webhook.rings.leaders.data import in_sync
 from webhook.rings.leaders.effects import keep_running, messages, suspicion

@@ -1,7 +1,5 @@
 """Define what the state machine of a group keeps between rounds, and what it decides in each."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from enum import Enum, auto

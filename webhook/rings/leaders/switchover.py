@@ -8,8 +8,6 @@ A group that waits for its data has no leader to annotate. So a forced request i
 value is `force:` and the name of that pod.
 """
 
-from __future__ import annotations
-
 from enum import Enum
 
 ANY = "any"

@@ -7,8 +7,6 @@ A message in a higher term can make a Supervisor panic (testbed/supervisor.md#re
 it has to: an appointment uses the term of the hold before it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 

@@ -1,9 +1,7 @@
 """Run the state machine of each leader group of a ring, keep its state between rounds, and do the I/O that it needs."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from webhook.common.names.rings import Ring
 from webhook.rings.core.pods import RingPod, leader_groups
@@ -204,7 +202,7 @@ class LeaderTracker:
             copies = (record.leader, *record.in_sync)
             same = (c.member_id for c in copies if c and status.shows_container_of(pod, c))
             member_id = next(same, "") or ids_by_address.get(pod.address, "")
-        return Member(pod, supervisor, **vars(known) | {"member_id": member_id})
+        return Member(pod, supervisor, **vars(replace(known, member_id=member_id)))
 
 
 def _ids_by_address(supervisors: Sequence[LiveSupervisor]) -> dict[str, str]:

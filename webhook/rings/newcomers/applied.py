@@ -3,8 +3,6 @@
 This module keeps only names and version numbers. The content is read from a member when another one needs it.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Copy the Service rumors for which a pod with habitat.sh/wait-for-ring waits. Each is sent once."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 
 from webhook.rings.core.awaited import MAX_AWAITED, awaited_hosts, host_of

@@ -1,7 +1,5 @@
 """Keep the copies that have to wait for their recipient. The only pod that had them may end meanwhile."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 
 from webhook.rings.gossip.reported_applied import MAX_COPIED_BYTES

@@ -4,8 +4,6 @@ Services follow the census, and a census can miss a rumor until the next one arr
 (testbed/supervisor.md#elections). So it is compared with each new result.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import Enum, auto
 

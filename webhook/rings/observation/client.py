@@ -1,7 +1,5 @@
 """Declare how the controller talks to Supervisors, and how that can fail."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable
 from enum import StrEnum
 from typing import Any, NamedTuple, Protocol

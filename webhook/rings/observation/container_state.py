@@ -5,8 +5,6 @@ leader group counts like a timeout, unless its pod has also closed the controlle
 evidence, only the kubelet and the other members can show that it has failed.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from enum import Enum, auto
 

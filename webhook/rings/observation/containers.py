@@ -1,7 +1,5 @@
 """Remember the addresses where containers of a ring have ended, as reported by Kubernetes."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Container, Iterable, Mapping
 from dataclasses import dataclass, field
 

@@ -4,8 +4,6 @@ Kubernetes cannot see this, because the Supervisor restarts the service inside t
 show it either, because it keeps growing over months (testbed/supervisor.md#services).
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from webhook.rings.gossip.reported import Crashes

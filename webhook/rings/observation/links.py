@@ -4,8 +4,6 @@ One member list cannot show that, because a member that is cut off considers all
 controller has introduced across a broken network looks alive for some seconds. So all lists of a round are compared.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Sequence
 

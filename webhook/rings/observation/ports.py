@@ -9,8 +9,6 @@ The controller does not complete the connection. Only a TCP reset counts, becaus
 timeouts or ICMP errors. The result is only reported, and decides nothing.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass, field

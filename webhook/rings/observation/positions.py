@@ -4,8 +4,6 @@ A Supervisor empties the output of a hook when it starts that hook again (`tee_s
 components/common/src/templating/hooks.rs). On a busy node, many requests therefore find no position.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from webhook.rings.gossip.reported import Position

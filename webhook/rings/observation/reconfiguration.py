@@ -4,8 +4,6 @@ Readiness does not show that, because a service in a crash loop is Ready every f
 configuration that it has loaded, the process of the service, and its last crash (testbed/supervisor.md#services).
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import Enum
 

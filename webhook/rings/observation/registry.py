@@ -1,7 +1,5 @@
 """Keep track of which Supervisor runs in each pod of a ring, and of those that do not answer."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass, field

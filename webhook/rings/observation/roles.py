@@ -9,8 +9,6 @@ hook for B, so the service still follows A. That is `Adoption(follows=A, skipped
 but any other leader makes the Supervisor run the hook.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass, field, replace
 

@@ -1,7 +1,5 @@
 """Describe the Supervisors of a ring, and what one round has observed."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
 

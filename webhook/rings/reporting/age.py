@@ -1,7 +1,5 @@
 """Write the note about former members, with the workloads that have left them and the line that stops each."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 
 import orjson

@@ -1,7 +1,5 @@
 """Report the ConfigMaps and Secrets with which the next pod would not get its configuration."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace

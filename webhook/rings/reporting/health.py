@@ -1,7 +1,5 @@
 """Summarize what the Supervisors of a ring report."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """Turn the observed health of a ring into findings, for `status`, `doctor` and the controller's Events."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 

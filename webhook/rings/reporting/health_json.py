@@ -4,8 +4,6 @@ The controller stores the JSON on the ring's Service, where `status` and `doctor
 pods. It depends only on the state of the ring, so a controller that has restarted writes the same text.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import replace

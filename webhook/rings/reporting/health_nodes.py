@@ -11,8 +11,6 @@
 A pod that accepts connections, and responds too late, shows that its node works and that no firewall blocks it.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field

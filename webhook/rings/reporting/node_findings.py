@@ -1,7 +1,5 @@
 """Say which pods are on a node that has failed, and what happens next. Events and `status` have the same text."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from datetime import UTC, datetime
 

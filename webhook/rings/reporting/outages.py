@@ -7,8 +7,6 @@ A group has an outage if it shows a symptom, and has used up its time. That time
 pods and new symptoms do not move. `_deadline` can end it sooner, if the present pods are overdue by themselves.
 """
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence

@@ -4,8 +4,6 @@ The controller writes the summary into the annotation habitat.sh/service-state o
 `doctor` read it. This module does no I/O.
 """
 
-from __future__ import annotations
-
 import math
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence

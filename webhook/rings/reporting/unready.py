@@ -4,8 +4,6 @@ A pod that the kubelet has ended stays listed as Failed, so the pods show that t
 trace, so the controller also remembers the time, and stores it on the ring's Service for `status`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 

@@ -8,8 +8,6 @@
    Nothing waits that a first start needs: the first content of a bind, or the members of the service's own group.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, field
 from functools import partial

@@ -5,8 +5,6 @@ the Lease may be moving. So a standby sends this request, too. It decides nothin
 it if there is nothing to wait for.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 

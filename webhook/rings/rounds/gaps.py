@@ -22,8 +22,6 @@ looks like the third. `may_run_without_values` selects the pods that `status` na
 A changed bind always waits for the start. A `reconfigure` hook has to reload it in any case, because providers move.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable, Sequence
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """Observe a ring: compare its pods with those of the last round, and probe some of their Supervisors."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """Describe what one round has observed, decided, and sent."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 

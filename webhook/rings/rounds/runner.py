@@ -3,8 +3,6 @@
 All state here is a cache. A new controller learns it again within a few rounds, and from the records of the groups.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 

@@ -6,8 +6,6 @@ has no certain leader, rounds follow each other quickly and probe that group, or
 without peers take turns of their own, so that their number does not delay the probes of the members.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from operator import itemgetter
 

@@ -4,8 +4,6 @@ Addresses move from pod to pod, and a message to or about the wrong Supervisor c
 address that a message relies on is asked for its member id right before the message is sent.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import groupby

@@ -1,7 +1,5 @@
 """A policy on a real API server: the resulting pods, the messages for users, and the audit log."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """One installation for all tests in this folder. test_afterwards.py runs last and checks what the others did."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A real control plane, `serve` with a mounted Secret, and controllers that have only the shipped permissions."""
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import json

@@ -1,7 +1,5 @@
 """Check the API calls that all tests in this folder have caused, and that no secret has leaked."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

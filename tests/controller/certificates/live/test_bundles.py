@@ -1,7 +1,5 @@
 """Overwritten caBundles are repaired in both kinds of configuration, and only in those with our label."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

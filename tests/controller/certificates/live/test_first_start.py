@@ -1,7 +1,5 @@
 """Two controllers that start at the same time create certificates that the API server trusts."""
 
-from __future__ import annotations
-
 import contextlib
 
 from certs import bundle

@@ -1,7 +1,5 @@
 """No admission and no TLS handshake fails while certificates are renewed and rotated under load."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 
 import pytest

@@ -1,7 +1,5 @@
 """Test probes and messages over real sockets, including the responses of pods that run no Supervisor."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import queue

@@ -1,7 +1,5 @@
 """Test the connections through which the controller notices at once that a member has ended."""
 
-from __future__ import annotations
-
 import contextlib
 import queue
 import socket

@@ -1,7 +1,5 @@
 """Test the loop that heals many rings concurrently."""
 
-from __future__ import annotations
-
 import contextlib
 import queue
 import threading

@@ -4,8 +4,6 @@ One worker runs these tests in sequence (tests/support/scheduling.py). Each test
 controllers that it needs. test_rights.py runs last, because it checks what all the others have done.
 """
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Test on a real API server that the controller's account can tell when a PersistentVolumeClaim was created."""
 
-from __future__ import annotations
-
 import contextlib
 from datetime import datetime
 

@@ -1,7 +1,5 @@
 """Test on a real API server that a ring forms where a rule requires labels and annotations on what is created."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

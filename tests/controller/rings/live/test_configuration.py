@@ -1,7 +1,5 @@
 """Test that pods get the generation of their configuration. ../test_configuration.py tests the waves."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

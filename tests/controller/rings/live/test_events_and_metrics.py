@@ -1,7 +1,5 @@
 """Test that Events appear where users look for them, and that metrics have a bounded set of labels."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

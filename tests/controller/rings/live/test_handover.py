@@ -1,7 +1,5 @@
 """Test that a standby controller takes over, whether or not the leader has released its Lease."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 from testbed.controlplane.suspension import suspended

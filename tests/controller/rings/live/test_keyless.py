@@ -1,7 +1,5 @@
 """Test rings as version 0.1.0 created them: without a key, or with one that the controller cannot derive."""
 
-from __future__ import annotations
-
 import json
 
 from testbed.rings.installation import Installation

@@ -4,8 +4,6 @@ The simulated kubelet cannot see Secrets. Pods with the annotation simulated.kub
 them, and the others run 2 to 3 s after they get an address.
 """
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Iterator

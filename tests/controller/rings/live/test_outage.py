@@ -1,7 +1,5 @@
 """Test the controller while the API server is down, and after its watch has expired."""
 
-from __future__ import annotations
-
 import time
 
 from testbed.controlplane.suspension import suspended

@@ -1,7 +1,5 @@
 """Test which pods get peer lists on a real API server, and how many writes that takes."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Test on a real API server that `status` quotes each refusal until it ends, and that empty rings can be removed."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 from collections.abc import Iterator

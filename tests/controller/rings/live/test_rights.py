@@ -1,7 +1,5 @@
 """Check, after all other tests of this folder, that the shipped roles are exact and that no secret has leaked."""
 
-from __future__ import annotations
-
 import base64
 import json
 import re

@@ -1,7 +1,5 @@
 """Test on a real API server that a ring's Service is created, repaired, and deleted, unless it is a foreign one."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from typing import Any

@@ -1,7 +1,5 @@
 """Test that a ring across namespaces has one peer graph, one key, and a Service only in its own namespace."""
 
-from __future__ import annotations
-
 from itertools import product
 
 from testbed.rings.installation import ENABLED, SHARED, Installation, bare_pod, healthy, peers

@@ -1,7 +1,5 @@
 """Test that pods that missed their injection are counted and reported to their owners, but not changed."""
 
-from __future__ import annotations
-
 import json
 from functools import partial
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Test, with the controller's own permissions, that a write applies only to the pod and the values that it has seen."""
 
-from __future__ import annotations
-
 import contextlib
 import time
 from collections.abc import Iterator

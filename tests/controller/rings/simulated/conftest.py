@@ -1,7 +1,5 @@
 """Provide one installation for all tests of this folder, whose pods run simulated Supervisors."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Test a followed release whose service keeps restarting, with the real controller and simulated Supervisors."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

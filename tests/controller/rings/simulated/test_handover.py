@@ -1,7 +1,5 @@
 """Test that a standby controller takes over the healing of rings."""
 
-from __future__ import annotations
-
 import time
 
 from testbed.controlplane.suspension import suspended

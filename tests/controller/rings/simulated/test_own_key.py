@@ -1,7 +1,5 @@
 """Test a leader group with the user's own ring key, with the shipped roles and the commands that `status` prints."""
 
-from __future__ import annotations
-
 import json
 import secrets
 import shlex

@@ -1,7 +1,5 @@
 """Test `habitat-webhook switchover` with the real controller, as a user who may only read and patch pods."""
 
-from __future__ import annotations
-
 import json
 import re
 

@@ -3,8 +3,6 @@
 The trials run in parallel, because they mostly wait. tests/controller/rings/test_model.py has more, in virtual time.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import threading

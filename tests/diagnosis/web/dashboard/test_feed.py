@@ -1,7 +1,5 @@
 """A page receives all parts once, and then their changes."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from typing import Any

@@ -1,7 +1,5 @@
 """`habitat-webhook dashboard` beside a real API server, in a real browser."""
 
-from __future__ import annotations
-
 import re
 import signal
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The dashboard's page shows sample clusters with few and with many rings, and lays their members out."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

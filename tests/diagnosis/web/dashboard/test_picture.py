@@ -1,7 +1,5 @@
 """What the dashboard says about rings and their pods."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

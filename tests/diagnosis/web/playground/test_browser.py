@@ -1,7 +1,5 @@
 """The page in a real browser: what a person sees and does, with a mouse, with the keyboard alone, and on a phone."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """`habitat-webhook playground`, as a person starts it, and the permissions of the dashboard."""
 
-from __future__ import annotations
-
 import re
 import signal
 import urllib.request

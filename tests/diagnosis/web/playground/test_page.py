@@ -1,7 +1,5 @@
 """The page is served to this machine only, and responds to any request."""
 
-from __future__ import annotations
-
 import socket
 import time
 from typing import Any

@@ -1,7 +1,5 @@
 """What the playground shows for a text, held to the command line, to the real kubectl, and to the documentation."""
 
-from __future__ import annotations
-
 import json
 import random
 import re

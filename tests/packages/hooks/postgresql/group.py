@@ -1,7 +1,5 @@
 """Announce elections to members, and write and check their rows."""
 
-from __future__ import annotations
-
 import contextlib
 import re
 import signal

@@ -1,7 +1,5 @@
 """Run the hooks for PostgreSQL without a Supervisor, with only BusyBox and PostgreSQL in the PATH, as in an image."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import re

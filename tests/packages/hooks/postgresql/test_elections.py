@@ -1,7 +1,5 @@
 """Test orders of events that a cluster produces only by chance. Only proof may allow a promotion or a deletion."""
 
-from __future__ import annotations
-
 import shutil
 import signal
 import subprocess

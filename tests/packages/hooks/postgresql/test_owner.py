@@ -1,7 +1,5 @@
 """Test that the hooks depend on nothing that the owner can change with SQL, a session, a dump, or a setting."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 

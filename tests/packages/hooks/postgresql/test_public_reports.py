@@ -1,7 +1,5 @@
 """Try what users have reported on GitHub, in patroni/patroni and cloudnative-pg/cloudnative-pg."""
 
-from __future__ import annotations
-
 import os
 import signal
 

@@ -1,7 +1,5 @@
 """Test a primary that has kept running behind a partition, and leads again after the others have had another leader."""
 
-from __future__ import annotations
-
 import signal
 import time
 from collections.abc import Iterator

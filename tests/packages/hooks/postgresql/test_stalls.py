@@ -1,7 +1,5 @@
 """Test that a leader fails its health check for a volume that stores nothing, and never for a slow or idle one."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import time

@@ -1,7 +1,5 @@
 """Test that members start, follow, and are promoted although their servers answer no SQL."""
 
-from __future__ import annotations
-
 import contextlib
 import http.client
 import shutil

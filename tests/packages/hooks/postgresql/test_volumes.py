@@ -1,7 +1,5 @@
 """Test that the hooks delete only their own copies, and never take what they cannot read for absent."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Build an image from the packages in a folder."""
 
-from __future__ import annotations
-
 import io
 import json
 import tarfile

@@ -1,7 +1,5 @@
 """Reproducible layers, the grouping of packages into layers, and the system layer."""
 
-from __future__ import annotations
-
 import io
 import subprocess
 import tarfile

@@ -1,7 +1,5 @@
 """Two releases of a package in the stable channel."""
 
-from __future__ import annotations
-
 import pytest
 
 from testbed.servers.builder import FakeBuilder

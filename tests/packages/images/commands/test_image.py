@@ -1,7 +1,5 @@
 """`habitat-webhook image` as users run it."""
 
-from __future__ import annotations
-
 import os
 import time
 

@@ -1,7 +1,5 @@
 """`habitat-webhook outdated`: which workloads follow a channel, the report, and the exit codes."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

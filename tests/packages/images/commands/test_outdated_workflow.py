@@ -1,7 +1,5 @@
 """Run the scripts of deploy/workflows/follow-a-channel.yaml with a real Git repository and a fake `gh`."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

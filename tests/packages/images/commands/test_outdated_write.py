@@ -1,7 +1,5 @@
 """`habitat-webhook outdated --write`: changes the characters of the tags, and no others."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

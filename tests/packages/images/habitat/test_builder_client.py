@@ -1,7 +1,5 @@
 """How the Builder client handles valid responses, errors, and responses from servers that are not Builder."""
 
-from __future__ import annotations
-
 import socket
 import time
 from collections.abc import Callable

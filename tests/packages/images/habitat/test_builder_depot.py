@@ -1,7 +1,5 @@
 """Downloads from Builder: caching, retries, tokens, and errors."""
 
-from __future__ import annotations
-
 import ssl
 import time
 

@@ -1,7 +1,5 @@
 """Describe a service from its plan and from Builder's metadata, even if these are incomplete or invalid."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Build an image and a manifest from the output of `hab pkg build`."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Find packages and keys in local folders, and verify them."""
 
-from __future__ import annotations
-
 import pytest
 
 from testbed.samples.harts import REDIS, SERVICE, TARGET, Origins

@@ -1,7 +1,5 @@
 """Choose the Supervisor for a package, and find matching releases of hab and hab-sup."""
 
-from __future__ import annotations
-
 import pytest
 
 from testbed.processes.command_line import run

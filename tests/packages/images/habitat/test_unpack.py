@@ -1,7 +1,5 @@
 """Oversized and malformed packages are rejected, and leave no files behind."""
 
-from __future__ import annotations
-
 import io
 import lzma
 import tarfile

@@ -1,7 +1,5 @@
 """A home folder without logins, a fake registry, and a real one (Debian's `docker-registry`)."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from pathlib import Path

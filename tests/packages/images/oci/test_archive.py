@@ -1,7 +1,5 @@
 """The content of an image archive, and whether skopeo can read it."""
 
-from __future__ import annotations
-
 import io
 import json
 import os

@@ -1,7 +1,5 @@
 """Compressed layers are valid gzip streams, and their bytes are reproducible."""
 
-from __future__ import annotations
-
 import gzip
 import hashlib
 import io

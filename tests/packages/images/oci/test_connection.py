@@ -1,7 +1,5 @@
 """The certificates in certs.d work as they do for Docker and skopeo."""
 
-from __future__ import annotations
-
 import ipaddress
 import ssl
 from collections.abc import Iterator

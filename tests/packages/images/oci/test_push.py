@@ -1,7 +1,5 @@
 """Push to registries that are busy, interrupted, limited, or misconfigured, without leaking the password."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

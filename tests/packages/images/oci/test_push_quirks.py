@@ -1,7 +1,5 @@
 """Registries that behave differently from the usual one, but that Docker and go-containerregistry can push to."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import replace

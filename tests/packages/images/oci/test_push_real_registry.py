@@ -1,7 +1,5 @@
 """Push to a real registry."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

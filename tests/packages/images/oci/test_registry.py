@@ -1,7 +1,5 @@
 """Check whether images exist, contact only allowed registries, and send credentials only to trusted hosts."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The SBOM that is attached to a pushed image."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from pathlib import Path

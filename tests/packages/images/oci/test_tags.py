@@ -1,7 +1,5 @@
 """The name under which `habitat-webhook image` pushes, and what happens to a tag that exists."""
 
-from __future__ import annotations
-
 import pytest
 
 from testbed.processes.command_line import run

@@ -1,7 +1,5 @@
 """Find the user's credential in the files and credential helpers of Docker and Podman."""
 
-from __future__ import annotations
-
 import json
 import os
 from pathlib import Path

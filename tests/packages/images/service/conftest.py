@@ -1,7 +1,5 @@
 """A build worker that reads from a fake Builder and pushes to a real registry with a password."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The build queue: deduplication, retries, and its size limit."""
 
-from __future__ import annotations
-
 import threading
 from http import HTTPStatus
 

@@ -1,7 +1,5 @@
 """The image builder process: its probes, its metrics, and invalid requests."""
 
-from __future__ import annotations
-
 import http.client
 import urllib.request
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Which images the worker builds, and which requests it denies."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

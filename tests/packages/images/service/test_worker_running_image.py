@@ -1,7 +1,5 @@
 """How a workload's current image constrains the next one."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

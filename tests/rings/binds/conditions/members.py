@@ -1,7 +1,5 @@
 """Build Supervisors with their reports. The one in pod N has the member id "idN", and a higher N is a newer pod."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import orjson

@@ -1,7 +1,5 @@
 """Only the pods to which a Service sends traffic give their exports to a bind."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """A quiet group costs one check in each interval, and a change is followed up at once."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from testbed.rings.model.pods import NOW

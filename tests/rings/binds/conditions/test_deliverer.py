@@ -1,7 +1,5 @@
 """A round reads only the reports that it needs, and sends only what is safe."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from unittest.mock import Mock
 

@@ -1,7 +1,5 @@
 """`first` moves only if it must, and to a pod that serves."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """An old ring gets each missing rumor at once, and a young one only if gossip has failed."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

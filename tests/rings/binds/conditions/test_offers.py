@@ -1,7 +1,5 @@
 """Problems are those of the next pod, and a running pod keeps what it needs."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import orjson

@@ -1,7 +1,5 @@
 """A consumer gets the rumors that it lacks for its bind to a Service, and no others."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

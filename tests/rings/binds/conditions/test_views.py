@@ -1,7 +1,5 @@
 """A Supervisor is asked for its report only if the last one may be outdated."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

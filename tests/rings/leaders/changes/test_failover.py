@@ -1,7 +1,5 @@
 """Test that a group never has two leaders (rule 3)."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

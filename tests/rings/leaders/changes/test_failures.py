@@ -1,7 +1,5 @@
 """Test when a leader counts as failed, and which members stay apart until that is decided."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Test the steps of a handover, and that a leader gets its label back if one fails (rule 4)."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Test that a change of the leader counts as a handover only if the former leader has stepped down."""
 
-from __future__ import annotations
-
 import pytest
 
 from testbed.rings.model.pods import NOW

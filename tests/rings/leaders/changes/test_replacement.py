@@ -1,7 +1,5 @@
 """Test which member replaces a leader that has failed, and when waiting for a better one is worth the outage."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Test when a running leader hands over, and which member succeeds a leader."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Test that data belongs to the workload, whichever ring or group an edit moves its pods to (rule 6)."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

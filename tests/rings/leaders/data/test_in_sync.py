@@ -1,7 +1,5 @@
 """Test which members count as having the data."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Test when a follower falls behind its leader."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

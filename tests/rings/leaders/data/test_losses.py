@@ -1,7 +1,5 @@
 """Test with which copy a group continues after a loss, and that the loss is reported (rule 5)."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Test that the most advanced copy leads."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Test what fencing by followers changes in the record and in a failover."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

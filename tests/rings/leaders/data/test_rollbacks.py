@@ -1,7 +1,5 @@
 """Test that a synchronous group reports a leader whose volume was replaced by an older one."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -3,8 +3,6 @@
 If there is no evidence either way, the Warning is DataNotVerified.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Test the term in which the members hear of a new leader."""
 
-from __future__ import annotations
-
 from tests.rings.leaders.groups import TERM, group, member, silent, state, view
 from webhook.rings.leaders.machine import decide
 

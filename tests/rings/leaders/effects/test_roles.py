@@ -1,7 +1,5 @@
 """Test that a service which a restarted Supervisor has left in the wrong role is noticed and repaired."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Test when a pod's Ready is evidence of its data."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

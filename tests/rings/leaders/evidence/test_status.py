@@ -1,7 +1,5 @@
 """Test the part of the layering that an import contract cannot express."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Test how the reports of a group determine which pod leads."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from testbed.rings.model.client import pod, reported, supervisor

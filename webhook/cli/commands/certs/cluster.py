@@ -1,7 +1,5 @@
 """`habitat-webhook certs status|rotate|renew`: show and renew the certificates of an installation."""
 
-from __future__ import annotations
-
 import functools
 import time
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """`habitat-webhook certs dev`: create certificates for development."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """`habitat-webhook certs`: show and renew the webhook's certificates."""
 
-from __future__ import annotations
-
 from webhook.cli.group import LazyGroup
 
 _COMMANDS = {

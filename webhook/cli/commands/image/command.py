@@ -1,7 +1,5 @@
 """`habitat-webhook image`: build a container image from a package, without hab, Docker, or root."""
 
-from __future__ import annotations
-
 import os
 import re
 import sys

@@ -1,7 +1,5 @@
 """Read the tag that `habitat-webhook image` pushes to, push the image, and report what happened to the tag."""
 
-from __future__ import annotations
-
 import threading
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`habitat-webhook policy check`: validate policy files."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Any

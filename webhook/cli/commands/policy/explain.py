@@ -1,7 +1,5 @@
 """`habitat-webhook policy explain`: show which rules of a policy apply to workloads, and the resulting values."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """`habitat-webhook policy`: check, explain, and test a policy."""
 
-from __future__ import annotations
-
 import click
 
 from webhook.cli.group import LazyGroup

@@ -1,7 +1,5 @@
 """`habitat-webhook policy reference`: print the reference of the policy file."""
 
-from __future__ import annotations
-
 import click
 
 from webhook.admission.policy.schema import schema

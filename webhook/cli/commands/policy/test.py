@@ -1,7 +1,5 @@
 """`habitat-webhook policy test`: run the tests of a policy."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -66,7 +64,7 @@ def _is_test_file(file: Path) -> bool:
         mentions_kind = KIND.encode() in content.replace(b"\0", b"")  # UTF-16 pads ASCII with zero bytes.
         text = decode(content, str(file)) if mentions_kind else ""
         roots = [part.root for part in read_stream(text, str(file)) if part.root]
-    except (OSError, UnreadableInputError):
+    except OSError, UnreadableInputError:
         return True  # Running the file reports the error.
     return any((key.value, value.value) == ("kind", KIND) for root in roots for key, value in root.pairs)
 

@@ -1,7 +1,5 @@
 """Serve a port in a thread, for processes whose main job is something else."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import socket

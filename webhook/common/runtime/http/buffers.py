@@ -1,7 +1,5 @@
 """Limit the total memory of large requests and of unread responses."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Protocol
 

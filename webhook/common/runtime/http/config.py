@@ -1,7 +1,5 @@
 """Configure a port."""
 
-from __future__ import annotations
-
 import ssl
 from collections.abc import Callable
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Serve one connection: wait for a slot, perform the handshake, then read requests and write responses."""
 
-from __future__ import annotations
-
 import asyncio
 import functools
 import logging

@@ -6,8 +6,6 @@ application finds that a request is expensive, or has to wait, it calls a functi
 have no side effects before that point. With any other WSGI server, the functions simply return or block.
 """
 
-from __future__ import annotations
-
 import concurrent.futures
 import time
 from typing import Any

@@ -1,7 +1,5 @@
 """Describe why a request or a connection failed before it reached the application."""
 
-from __future__ import annotations
-
 from enum import Enum, auto
 
 

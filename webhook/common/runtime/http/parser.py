@@ -1,7 +1,5 @@
 """Parse HTTP/1.1 requests into WSGI environments (PEP 3333), within limits on their size."""
 
-from __future__ import annotations
-
 import contextlib
 import io
 from collections import deque

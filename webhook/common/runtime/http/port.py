@@ -1,7 +1,5 @@
 """Accept the connections of one port, and enforce their deadlines."""
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import socket
@@ -67,7 +65,7 @@ class Port:
         for _ in range(_MAX_ACCEPTS_PER_TURN):
             try:
                 client, address = self._listener.accept()
-            except (BlockingIOError, ConnectionAbortedError):
+            except BlockingIOError, ConnectionAbortedError:
                 return False
             except OSError as error:
                 if error.errno not in (errno.EMFILE, errno.ENFILE):

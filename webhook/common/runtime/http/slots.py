@@ -10,8 +10,6 @@ A connection passes through three states:
 The port never stops accepting, because the kernel's queue is shared: a flood in it would delay every address.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 import time

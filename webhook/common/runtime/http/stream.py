@@ -4,8 +4,6 @@ OpenSSL uses the socket directly. The TLS transports of asyncio and uvloop have 
 shrink: after one large request they take 0.6 MiB, so 400 idle connections would exhaust the container's memory.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import math
@@ -109,7 +107,7 @@ class Stream:
         try:
             while len(records) < _MAX_RECORDS_PER_READ and (record := self._socket.recv(_MAX_RECORD_BYTES)):
                 records.append(record)
-        except (BlockingIOError, ssl.SSLWantReadError):
+        except BlockingIOError, ssl.SSLWantReadError:
             return b"".join(records) or None
         except OSError:
             pass  # A reset ends the connection like a close.
@@ -128,7 +126,7 @@ class Stream:
         try:
             while unsent:
                 unsent = unsent[self._socket.send(unsent) :]
-        except (BlockingIOError, ssl.SSLWantWriteError):
+        except BlockingIOError, ssl.SSLWantWriteError:
             pass
         return unsent
 

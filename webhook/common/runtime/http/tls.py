@@ -4,8 +4,6 @@ New connections use the new certificate, and open connections are not affected. 
 previous certificate stays in use.
 """
 
-from __future__ import annotations
-
 import contextlib
 import math
 import ssl

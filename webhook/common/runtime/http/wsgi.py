@@ -1,7 +1,5 @@
 """Call a WSGI application (PEP 3333), and collect its whole response."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import sys

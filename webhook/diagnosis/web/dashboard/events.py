@@ -1,7 +1,5 @@
 """Read what the controller did from its Events. This module does no I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from datetime import datetime

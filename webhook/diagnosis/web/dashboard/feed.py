@@ -1,7 +1,5 @@
 """Send what changes to all open pages. The parts are compared once, however many pages are open."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Iterator, Mapping
 

@@ -1,7 +1,5 @@
 """Describe the state of a pod in a ring, its cause, and the command to run next. This module does no I/O."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from typing import Any

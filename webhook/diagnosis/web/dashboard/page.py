@@ -1,7 +1,5 @@
 """Serve the dashboard, and the playground beside it."""
 
-from __future__ import annotations
-
 import flask
 
 from webhook.admission.watchdog import CpuWatchdog

@@ -4,8 +4,6 @@ The picture has a part for each ring, and an overview for everything else. Its c
 of pods.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, replace

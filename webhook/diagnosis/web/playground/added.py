@@ -1,7 +1,5 @@
 """Find the lines that an injection adds to a text."""
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Iterator
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Explain an injected value: by an annotation, a default, a policy rule, or a need of the Supervisor."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 

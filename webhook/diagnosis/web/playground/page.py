@@ -1,7 +1,5 @@
 """Serve the playground with its examples and previews, alone or beside the dashboard."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from pathlib import Path
@@ -54,7 +52,7 @@ def _parse_request(body: bytes, namespace: str) -> PreviewRequest:
     try:
         fields = orjson.loads(body)
         request = PreviewRequest(fields["manifest"], fields["policy"], fields["enabled"], fields["defaults"], namespace)
-    except (orjson.JSONDecodeError, KeyError, TypeError):
+    except orjson.JSONDecodeError, KeyError, TypeError:
         flask.abort(400, "send a JSON object with manifest, policy, enabled and defaults")
     texts = (
         (request.manifest, request.policy, *request.defaults.values())

@@ -1,7 +1,5 @@
 """Find the place in a manifest to which a message refers."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Create the pod of a workload as its controller would, and remove the controller's changes again."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from webhook.common.objects.raw import mapping, sequence

@@ -1,7 +1,5 @@
 """Show a workload with its injected pods, explain each new line, and collect the API server's messages."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Send a workload and its first pod to the webhook, as the API server does."""
 
-from __future__ import annotations
-
 from base64 import b64decode
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field

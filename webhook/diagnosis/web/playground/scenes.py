@@ -1,7 +1,5 @@
 """Build three short examples for a terminal: what the webhook adds to a workload, and how it reports a mistake."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

@@ -4,8 +4,6 @@
 the uid of the review.
 """
 
-from __future__ import annotations
-
 import http.client
 import json
 import socket

@@ -1,7 +1,5 @@
 """Build an image that contains a service package, its dependencies, and the Supervisor."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Write packages into layers. Each package gets its own layer unless the image would have too many."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import partial
 from pathlib import Path, PurePosixPath

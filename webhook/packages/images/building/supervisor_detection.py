@@ -1,7 +1,5 @@
 """Detect which Supervisor an image in a registry contains."""
 
-from __future__ import annotations
-
 import re
 import tarfile
 import tempfile

@@ -3,8 +3,6 @@
 From inside a pod, these files are equivalent to those that `hab pkg export container` creates.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 

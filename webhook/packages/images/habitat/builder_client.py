@@ -1,7 +1,5 @@
 """The client for Habitat Builder's API. It finds the latest release in a channel, and reads package metadata."""
 
-from __future__ import annotations
-
 import random
 import time
 from collections.abc import Collection, Iterable, Mapping
@@ -252,7 +250,7 @@ class BuilderClient:
             try:
                 response = self._send(path, (HTTPStatus.OK, HTTPStatus.PARTIAL_CONTENT), f"range={start}")
                 content = response.json()
-            except (BuilderError, ValueError):
+            except BuilderError, ValueError:
                 return
             for ident in objects(content, "data") if isinstance(content, dict) else ():
                 if not is_sortable(version := string(ident, "version")):

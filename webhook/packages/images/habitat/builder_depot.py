@@ -1,7 +1,5 @@
 """Fetch packages and keys from Builder, and cache them on disk."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace

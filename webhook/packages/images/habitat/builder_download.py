@@ -1,7 +1,5 @@
 """Download files from Builder, with retries and a way to abort."""
 
-from __future__ import annotations
-
 import os
 import random
 import socket
@@ -11,15 +9,12 @@ from contextlib import suppress
 from functools import partial
 from http import HTTPStatus
 from pathlib import Path
-from typing import TypeVar
 from weakref import WeakSet
 
 from webhook.packages.images.habitat.builder_client import BuilderClient, BuilderError
 from webhook.packages.images.http import HttpRequestError, Response
 from webhook.packages.images.progress import Advance
 from webhook.packages.images.retry import RetryPolicy
-
-T = TypeVar("T")
 
 RETRY_POLICY = RetryPolicy(retries=6, initial_seconds=0.5, max_seconds=30.0)
 """Downloads are retried more often than queries, because parallel downloads can exceed Builder's rate limit."""
@@ -50,7 +45,7 @@ class Downloader:
                     # Call the plain socket's method, because another thread is using the TLS layer.
                     socket.socket.shutdown(connection, socket.SHUT_RDWR)
 
-    def save(self, file: Path, path: Sequence[str], verify: Callable[[Path], T], advance: Advance) -> T | None:
+    def save[T](self, file: Path, path: Sequence[str], verify: Callable[[Path], T], advance: Advance) -> T | None:
         """Download a file below /depot, and return the result of `verify`, or None if Builder has no such file.
 
         The file gets its final name only after `verify` has accepted it. Raises BuilderError and OSError.

@@ -1,7 +1,5 @@
 """Look up a package in Builder's channels, and suggest another channel or platform if it is not found."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

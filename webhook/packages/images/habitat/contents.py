@@ -1,7 +1,5 @@
 """Collect the metadata files, file names, and templates of a package while it is unpacked."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 

@@ -3,8 +3,6 @@
 A package declares neither, so these are only guesses.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from itertools import pairwise

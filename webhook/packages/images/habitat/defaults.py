@@ -3,8 +3,6 @@
 This module imports little, because the controller parses these settings even if it follows no channel.
 """
 
-from __future__ import annotations
-
 import re
 
 from webhook.common.runtime.settings import SettingError

@@ -1,7 +1,5 @@
 """The description of a service from which `new` writes a manifest: its ports, binds, configuration, and user."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The errors that make a package unusable."""
 
-from __future__ import annotations
-
 
 class PackageError(Exception):
     """A package cannot be built into an image. The message gives the cause and the next step."""

@@ -3,8 +3,6 @@
 This module imports little, because `outdated` uses it, too.
 """
 
-from __future__ import annotations
-
 import os
 import ssl
 from collections.abc import Iterator

@@ -4,8 +4,6 @@ The header has four lines: the format, the key name, the hash function, and the 
 xz-compressed tar archive, whose files are in hab/pkgs/<ident>.
 """
 
-from __future__ import annotations
-
 import base64
 import binascii
 import contextlib
@@ -55,7 +53,7 @@ class Hart:
         try:
             decoded = base64.b64decode(signature, validate=True)
             return cls(file, key_name.decode("ascii").strip(), decoded, len(header) - len(lines[5]))
-        except (binascii.Error, UnicodeDecodeError):
+        except binascii.Error, UnicodeDecodeError:
             raise CorruptFileError(f"{name} has a damaged signature; download it again") from None
 
     def is_signed_by(self, key: PublicKey) -> bool:

@@ -1,7 +1,5 @@
 """The fully qualified identifier of a Habitat package."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 

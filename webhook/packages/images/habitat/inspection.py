@@ -1,7 +1,5 @@
 """Describe a service by inspecting the files of its package, which reveal more than Builder's metadata."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 

@@ -1,7 +1,5 @@
 """Read the public keys that verify packages, and restrict origins to pinned keys."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import re

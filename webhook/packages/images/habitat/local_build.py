@@ -5,8 +5,6 @@ it starts, and removes that file when it succeeds (habitat-sh/habitat,
 components/plan-build/bin/hab-plan-build-linux.sh).
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Index the packages and public keys in local folders."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Iterable, Sequence
@@ -66,7 +64,7 @@ class LocalFolder:
         """Return the release in a file. Names and versions can both contain dashes, so `named` is only a guess."""
         try:
             return Hart.open(file).ident()
-        except (PackageError, OSError):
+        except PackageError, OSError:
             if self.is_cache:
                 return None
         if file not in self._unreadable:

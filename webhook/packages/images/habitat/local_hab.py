@@ -5,8 +5,6 @@ searched, because users often build with sudo. The Studio mounts the same cache,
 (components/hab/src/command/studio).
 """
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from pathlib import Path

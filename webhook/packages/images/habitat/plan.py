@@ -3,8 +3,6 @@
 Builder's metadata includes the plan of a package, but not the metadata files that the build generates from it.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Iterator, Mapping

@@ -1,7 +1,5 @@
 """Infer the ports of a service from its package, and find settings that restrict it to loopback."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace

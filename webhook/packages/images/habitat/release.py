@@ -1,7 +1,5 @@
 """Packages and their releases, and the image tags that `hab pkg export container` derives from them."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from typing import Any

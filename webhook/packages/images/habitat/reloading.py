@@ -5,8 +5,6 @@ runs the `reconfigure` hook, and restarts the service only if there is none. So 
 service with the old addresses (habitat-sh/habitat, components/sup/src/manager/service.rs, `TemplateUpdate`).
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass

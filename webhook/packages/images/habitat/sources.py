@@ -1,7 +1,5 @@
 """Find packages and keys in local folders first, and in Builder otherwise."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Choose Supervisor 1.6 or 2 for a service, and find the releases of the packages that the Supervisor needs."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace

@@ -5,8 +5,6 @@ was observed by running `hab plan render` of both (testbed/supervisor.md#templat
 `Hook::load` in habitat-sh/habitat, components/common/src/templating/hooks.rs.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass

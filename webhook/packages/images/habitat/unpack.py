@@ -1,7 +1,5 @@
 """Stream the files of a package, reject unsafe ones, and collect the package's metadata."""
 
-from __future__ import annotations
-
 import io
 import tarfile
 import threading

@@ -1,7 +1,5 @@
 """Read an xz-compressed tar archive in one pass, with bounded memory."""
 
-from __future__ import annotations
-
 import contextlib
 import io
 import lzma

@@ -4,8 +4,6 @@ The archive is an OCI image layout. It also has the `manifest.json` that Docker 
 to the same files.
 """
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Iterator
 from tarfile import BLOCKSIZE, PAX_FORMAT, TarInfo

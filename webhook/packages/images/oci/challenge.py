@@ -1,7 +1,5 @@
 """Parse a registry's authentication challenge, and decide whether its token service may receive a credential."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field

@@ -5,8 +5,6 @@ its dictionary. The result is one ordinary gzip stream (RFC 1952). Its bytes dep
 on the number of CPUs or on the sizes of the writes.
 """
 
-from __future__ import annotations
-
 import hashlib
 import struct
 from collections import deque

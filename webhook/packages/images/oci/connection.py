@@ -1,7 +1,5 @@
 """Connect to a repository with the user's Docker or Podman login and certificates."""
 
-from __future__ import annotations
-
 import re
 import threading
 from functools import partial

@@ -3,8 +3,6 @@
 See https://github.com/opencontainers/distribution-spec/blob/v1.1.1/spec.md#error-codes
 """
 
-from __future__ import annotations
-
 import re
 from typing import Any
 
@@ -47,5 +45,5 @@ def error_reason(response: Response) -> str:
 def _parse_errors(response: Response) -> list[dict[str, Any]]:
     try:
         return [error for error in response.json()["errors"] if isinstance(error, dict)]
-    except (ValueError, LookupError, TypeError):
+    except ValueError, LookupError, TypeError:
         return []

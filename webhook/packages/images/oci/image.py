@@ -3,8 +3,6 @@
 The format follows the OCI image specification 1.1 (https://github.com/opencontainers/image-spec).
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Mapping, Sequence

@@ -3,8 +3,6 @@
 Registries have no API for this lookup. Docker and Podman keep a similar cache.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Push an image to a registry. Only missing layers are uploaded, several at a time."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace

@@ -3,8 +3,6 @@
 See https://github.com/opencontainers/distribution-spec/blob/v1.1.1/spec.md#pushing-manifests-with-subject
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from http import HTTPStatus
 from typing import Any
@@ -45,7 +43,7 @@ def _add_to_fallback_index(repository: Repository, subject: Mapping[str, Any], r
     response = repository.get_manifest(tag, INDEX)
     try:
         referrers = list(response.json()["manifests"]) if response.status == HTTPStatus.OK else []
-    except (ValueError, LookupError, TypeError):
+    except ValueError, LookupError, TypeError:
         raise RegistryError(
             f"{repository.host} has {tag} in {repository.path}, which is not an image index; delete it"
         ) from None

@@ -6,8 +6,6 @@ registries that the administrator lists are contacted, and the check follows no 
 The protocol is described in https://distribution.github.io/distribution/spec/api/
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
@@ -80,7 +78,7 @@ def _covers(key: str, host: str, path: str) -> bool:
         (port, len(parts)) == (host_port, len(host_parts))
         and (not path_prefix or f"{path}/".startswith(f"{path_prefix}/"))
         and is_registry(host)
-        and all(map(fnmatchcase, host_parts, parts))
+        and all(map(fnmatchcase, host_parts, parts, strict=True))
     )
 
 

@@ -3,8 +3,6 @@
 The protocol is described in https://github.com/opencontainers/distribution-spec/blob/v1.1.1/spec.md
 """
 
-from __future__ import annotations
-
 import re
 import threading
 from collections.abc import Callable, Collection, Iterable

@@ -1,7 +1,5 @@
 """Render the software bill of materials (SBOM) of an image as SPDX 2.3: https://spdx.github.io/spdx-spec/v2.3/."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 from urllib.parse import quote

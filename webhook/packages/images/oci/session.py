@@ -7,8 +7,6 @@ The protocol is described in https://distribution.github.io/distribution/spec/au
 https://distribution.github.io/distribution/spec/auth/oauth/
 """
 
-from __future__ import annotations
-
 import math
 import re
 import threading

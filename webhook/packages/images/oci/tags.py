@@ -3,8 +3,6 @@
 See https://github.com/opencontainers/image-spec/blob/v1.1.1/image-index.md
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from http import HTTPStatus

@@ -3,8 +3,6 @@
 Long names use the GNU tar extension. All entries are owned by root.
 """
 
-from __future__ import annotations
-
 import hashlib
 from pathlib import Path
 from typing import Protocol

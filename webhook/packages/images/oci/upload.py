@@ -10,8 +10,6 @@ empty PUT. The upload switches to that sequence after the first PUT is rejected.
 The protocol is described in https://github.com/opencontainers/distribution-spec/blob/v1.1.1/spec.md#push
 """
 
-from __future__ import annotations
-
 import io
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass

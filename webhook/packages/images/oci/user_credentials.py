@@ -7,8 +7,6 @@ https://github.com/containers/image/blob/main/docs/containers-auth.json.5.md
 https://github.com/containers/image/blob/main/docs/containers-certs.d.5.md
 """
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess
@@ -132,5 +130,5 @@ def _run_helper(name: str, host: str, file: Path) -> str:
     try:
         response = json.loads(process.stdout)
         return encode_credential(response["Username"], response["Secret"])
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         raise RegistryError(f"{program} returned invalid output for {host}; log in again") from None

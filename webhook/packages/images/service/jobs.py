@@ -1,7 +1,5 @@
 """Queue image builds, run them one at a time, and remember their results."""
 
-from __future__ import annotations
-
 import socket
 import threading
 import time

@@ -1,7 +1,5 @@
 """The metrics of the image builder."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from webhook.common.runtime.metrics import MetricsRegistry

@@ -1,7 +1,5 @@
 """The request that the controller sends to the image builder."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, fields
 
 import orjson

@@ -1,7 +1,5 @@
 """Run the image builder until SIGTERM or SIGINT."""
 
-from __future__ import annotations
-
 import os
 import sys
 import threading

@@ -1,7 +1,5 @@
 """Serve the controller's image requests over plain HTTP."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from http import HTTPStatus
 

@@ -1,7 +1,5 @@
 """The settings of `habitat-webhook image-builder`."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from webhook.common.runtime.settings import (

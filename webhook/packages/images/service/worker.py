@@ -6,13 +6,10 @@ image. A repository that is not named ORIGIN/NAME receives an image only if the 
 repository contains the same package.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
-from typing import TypeVar
 
 from webhook.common.commands import command
 from webhook.common.objects.image_reference import TAG, ImageReference
@@ -42,8 +39,6 @@ from webhook.packages.images.oci.repository import Repository
 from webhook.packages.images.oci.tags import RemoteImage, read_image, read_tag
 from webhook.packages.images.service.request import ImageRequest
 from webhook.packages.images.service.settings import ImageBuilderSettings
-
-T = TypeVar("T")
 
 BUILD_ERRORS = (PackageError, BuilderError, RegistryError, OSError)
 """The expected errors of `ImageBuildWorker.build_and_push`. Their messages are shown to users."""
@@ -206,7 +201,7 @@ def _check_channel(builder: BuilderClient, ident: Ident, channel: str) -> None:
     raise BuilderError(f"the channel {channel} does not have {ident}; its latest release is {results[0].tag}")
 
 
-def _load_setting(setting: str, read: Callable[[], T]) -> T:
+def _load_setting[T](setting: str, read: Callable[[], T]) -> T:
     """Call a function that reads the file of a setting. Raises RegistryError if the file is unusable."""
     try:
         return read()

@@ -1,7 +1,5 @@
 """Record another member as the leader, whether the controller has chosen it or the members have."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from webhook.rings.leaders import rules

@@ -1,7 +1,5 @@
 """Recognize a leader that has failed, and replace it as far as the rules allow."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 

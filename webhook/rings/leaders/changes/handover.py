@@ -13,8 +13,6 @@ keeps its label until it has stepped down.
 If a step does not succeed in time, the handover fails. The leader then leads again, and gets its label back.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from webhook.rings.leaders import rules, timings

@@ -7,8 +7,6 @@ CloudNativePG and Patroni also move the primary last, and only to a replica that
 reason: the leader's pod has a deletion cost, so a Deployment replaces it last.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

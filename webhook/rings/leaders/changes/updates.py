@@ -1,7 +1,5 @@
 """Bring the state of a group up to date with what a round has observed, before the state machine decides."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from webhook.rings.leaders import rules, timings

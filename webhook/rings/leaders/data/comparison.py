@@ -6,8 +6,6 @@ term, in which the others do not vote. A higher term can make a Supervisor panic
 (testbed/supervisor.md#restarts), so the position is the safer way.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ The new group inherits the record of the old one. Rule 6 holds its first electio
 rule 1 lets only a pod lead that has one of the old claims, or rule 5 reports that the data is gone.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Find the members that have the data of a group without a record, or with one that is out of date."""
 
-from __future__ import annotations
-
 from webhook.rings.leaders import timings
 from webhook.rings.leaders.data.in_sync import current_copies
 from webhook.rings.leaders.evidence.group import Group

@@ -4,8 +4,6 @@ The controller knows nothing about a service's replication, so it relies on read
 time when it is Ready, if that status can be trusted. A pod that is Ready for less than two seconds can be missed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 

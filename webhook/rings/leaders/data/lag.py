@@ -8,8 +8,6 @@ leader fails meanwhile, the follower can succeed it, and no loss is reported. A 
 because its positions show which follower has the last write.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace

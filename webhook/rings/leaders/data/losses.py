@@ -1,7 +1,5 @@
 """Remove the copies that a crash or a wrong leader has erased, and note in the record when data is lost (rule 5)."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Order the members and the copies of a group, the best first. CloudNativePG orders its instances in a similar way."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ A package vouches for its kind of replication in the output of its `health-check
 Each kind promises more than the one from which it inherits. Other modules ask `of(record)`, and never test the kind.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -6,8 +6,6 @@ the group waits for a person. Its members get no peer lists until they have a le
 controller introduces them, which it can do exactly if it can hold their election.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Plan the label habitat.sh/follower, and the responses to requests for a switchover."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any, ClassVar, Literal

@@ -1,7 +1,5 @@
 """Say what the controller does while an obstacle keeps every member from leading. `HOLDS` has a row for each one."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from dataclasses import dataclass, replace

@@ -6,8 +6,6 @@ the form of an election in a group without members, which a Supervisor only stor
 keeps changing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

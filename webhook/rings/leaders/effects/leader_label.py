@@ -12,8 +12,6 @@ names the pod of each group that may have the label. This is the group's *claim*
 A controller that labels another pod later takes the same steps, so it first removes the label from this pod.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Generator, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

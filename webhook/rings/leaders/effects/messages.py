@@ -4,8 +4,6 @@ A Supervisor accepts a result in its own term. It accepts a higher term only for
 raising the term takes two rumors.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from webhook.rings.gossip.rumors import NO_CANDIDATE, ElectionRumor, Health, MemberRumor

@@ -5,8 +5,6 @@ the record stays as it is. For example, a follower that is not Ready may only la
 that follower neither starts an interruption nor ends one.
 """
 
-from __future__ import annotations
-
 from enum import Enum, auto
 
 from webhook.rings.core.pods import RingPod

@@ -1,7 +1,5 @@
 """Say what the controller sends while a member leads or hands over, and which pod may have the label."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from webhook.rings.leaders import rules

@@ -9,8 +9,6 @@ A restarted Supervisor may know no other member for up to 20 s, so its repair ca
 leader, the election is held meanwhile. If it is cut off just then, the group waits for a majority.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from webhook.rings.leaders import timings

@@ -7,8 +7,6 @@ leader that still reaches its ring refutes it.
 Only a group that fences itself gains from this. The others wait much longer for the leader to step down.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from webhook.rings.gossip.rumors import Health, MemberRumor

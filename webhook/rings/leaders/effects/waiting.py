@@ -1,7 +1,5 @@
 """Explain why a group waits, and what a person can do. The controller's Event and `status` have the same text."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 

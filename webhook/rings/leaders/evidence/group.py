@@ -1,7 +1,5 @@
 """Describe one leader group as a round has observed it, and find the members that have the copies of a record."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property

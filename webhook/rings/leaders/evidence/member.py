@@ -1,7 +1,5 @@
 """Describe one member of a leader group as a round has observed it: its pod, and what its Supervisor reports."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from functools import cached_property

@@ -5,8 +5,6 @@ an earlier leader, in an earlier role, or with a service that has crashed. `Read
 the record, for the order of successors, and for a switchover.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Interpret the status of a pod without a report of its Supervisor."""
 
-from __future__ import annotations
-
 from webhook.rings.core.pods import RingPod
 from webhook.rings.leaders.record import Copy, Record
 

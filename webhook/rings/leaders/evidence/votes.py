@@ -5,8 +5,6 @@ network has cut off is never a majority. Pods that have just started have no vot
 yet. A leader would otherwise lose its label whenever its group doubles.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, field, replace
