@@ -1,13 +1,11 @@
-"""The commands whose exit codes and JSON fields are recorded, and the servers that they talk to.
-
-inputs/cluster.json has objects as the first release stored them. Do not regenerate it.
-"""
+"""The commands whose exit codes and JSON fields are recorded, and the servers that they talk to."""
 
 import json
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from testbed import ROOT
 from testbed.compatibility.certificates import certificate_objects
 from testbed.servers.apiserver import fake_api_server
 from testbed.servers.builder import fake_builder
@@ -52,7 +50,7 @@ def running_scenarios(directory: Path) -> Iterator[tuple[dict[str, list[str]], d
     with fake_api_server(directory) as api, fake_builder() as builder:
         api.update(certificate_objects(rotating=True))
         [configuration] = api["mutatingwebhookconfigurations"]
-        api.update(json.loads((INPUTS / "cluster.json").read_text()))
+        api.update(json.loads((ROOT / "tests/stored/samples/cluster-0.1.0.json").read_text()))
         for webhook in api["mutatingwebhookconfigurations"][0]["webhooks"]:
             webhook["clientConfig"] |= configuration["webhooks"][0]["clientConfig"]
         builder.promote("acme/web/1.1.0/20260201000000")
