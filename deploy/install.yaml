@@ -584,8 +584,6 @@ spec:
             requests:
               cpu: 50m
               memory: 128Mi
-          env:
-            - {name: HABITAT_WEBHOOK_SHORT_LEASE, value: "true"}
           # Liveness only checks that the process responds. Readiness needs a certificate (serve) or a filled cache (controller).
           startupProbe:
             httpGet: {path: /livez, port: health}

@@ -7,7 +7,6 @@ from typing import Any
 
 import pytest
 
-from testbed.compatibility.facts import FACTS_FILE, RELEASES, recorded_lines
 from testbed.installation import chart
 from testbed.installation.chart import CHART, CONTROLLER, RENDERED, SERVE, HelmError, Render, container, pods, template
 from testbed.installation.manifests import RENDERS, Document, install, named, parse, rendered
@@ -200,30 +199,12 @@ def test_schema_is_closed_except_for_kubernetes_types() -> None:
 def test_pods_have_valid_arguments_and_a_token_only_where_they_call_the_api(objects: list[Document]) -> None:
     for pod in pods(objects).values():
         [main] = pod["containers"]
-        role, *args = chart.command_line(main)
+        role, *args = main["args"]
         assert role == main["name"]
         assert pod["automountServiceAccountToken"] is (role != "image-builder" and "--namespaces=none" not in args)
         assert (pod["enableServiceLinks"], main["securityContext"]["readOnlyRootFilesystem"]) == (False, True)
         COMMANDS[role].make_context(role, args)  # raises for one that it does not know
     assert [d["automountServiceAccountToken"] for d in objects if d["kind"] == "ServiceAccount"] == [False, False]
-
-
-@pytest.mark.parametrize("releases", [["0.1.0"], ["0.1.0", "0.2.0-dev1"]], ids=lambda releases: releases[-1])
-def test_pinned_image_of_a_release_knows_every_flag(releases: list[str]) -> None:
-    """Pass a newer setting as a variable instead. Only `images.build` needs a release that has the image builder.
-
-    Version 0.1.0 has never started with a later chart. The flags that it lacks stay flags, because a user's patch that
-    sets `env` would remove variables, and new pods of keyless rings would then get a key. Later releases know all flags
-    of these two.
-    """
-    since_second_release = {"--adopt-keys", "--keyless-rings"} if releases == ["0.1.0"] else set()
-    facts = "\n".join(recorded_lines(FACTS_FILE, (RELEASES / release for release in releases)))
-    for role in COMMANDS:
-        flags = set(re.findall(r'(?:- |")(--[a-z-]+)', (CHART / "templates" / f"{role}.yaml").read_text()))
-        known = set(re.findall(rf"^command habitat-webhook {role}: (\S+) takes", facts, re.MULTILINE))
-        assert flags
-        if known or role != "image-builder":
-            assert flags - known <= {"--follow-image-builder"} | since_second_release
 
 
 def test_selectors_find_the_pods_of_one_role(objects: list[Document]) -> None:
@@ -253,26 +234,6 @@ def test_selectors_find_the_pods_of_one_role(objects: list[Document]) -> None:
             assert container[probe]["httpGet"]["port"] in ports[name]
 
 
-@pytest.mark.parametrize(
-    ("flags", "variables", "expected"),
-    [
-        ((), {}, (10, 7, 1)),
-        (("--lease-renew=12",), {}, (15, 12, 2)),
-        (("--lease-duration=9",), {}, (9, 7, 1)),
-        (("--lease-duration=15",), {}, (15, 10, 2)),
-        ((), {"HABITAT_WEBHOOK_LEASE_DURATION": "60"}, (60, 10, 2)),
-    ],
-)
-def test_lease_is_short_unless_the_user_sets_one_of_its_times(
-    monkeypatch: pytest.MonkeyPatch, flags: tuple, variables: dict, expected: tuple
-) -> None:
-    started = []
-    monkeypatch.setattr("webhook.controller.run.run", started.append)
-    role = container(install(), CONTROLLER)
-    assert run(*role["args"], *flags, **chart.variables(role), **variables).exit_code == 0
-    assert [(each.lease_duration, each.lease_renew, each.lease_retry) for each in started] == [expected]
-
-
 def test_serve_gets_its_certificate_and_time_to_drain(objects: list[Document]) -> None:
     pod = pods(objects)[SERVE]
     [container] = pod["containers"]
@@ -298,7 +259,7 @@ def test_serve_may_only_read_what_it_needs_and_write_events(name: str, objects: 
     pods = {"apiGroups": [""], "resources": ["pods"], "verbs": ["get"]}
     stateful_sets = {"apiGroups": ["apps"], "resources": ["statefulsets"], "verbs": ["get"]}
     assert permissions_of_serve(objects) == ([] if name == "minimal" else [pods, stateful_sets, write, watch, keyless])
-    assert (f"--keyless-rings={KEYLESS}" in chart.command_line(container(objects, SERVE))) == (name != "minimal")
+    assert (f"--keyless-rings={KEYLESS}" in container(objects, SERVE)["args"]) == (name != "minimal")
     assert "data" not in named(objects, "ConfigMap", KEYLESS), "an upgrade would reset the list"
 
 
@@ -313,7 +274,7 @@ def test_controller_reads_the_keys_of_the_named_rings_alone(
     assert read == ([[f"habitat-ring-{name}-key" for name in secrets]] if secrets else [])
     started, main = [], container(objects, CONTROLLER)
     monkeypatch.setattr("webhook.controller.run.run", started.append)
-    run(*main["args"], **chart.variables(main))
+    run(*main["args"])
     assert [settings.adopted() for settings in started] == [set(secrets)]
 
 

@@ -99,6 +99,15 @@ def test_null_values_are_what_the_readme_says(where, features, render):
     assert [text for text in absent if text in output] == []
 
 
+def test_reused_values_without_adopt_keys_keep_the_key_of_the_default_ring(program, tmp_path):
+    """`--reuse-values` replaces values.yaml by the stored one, and that of 0.1.0 stays through all such upgrades."""
+    chart = shutil.copytree(CHART, tmp_path / "chart")
+    (chart / "values.yaml").write_text("rings: {shared: [], gossip: managed, watchSecrets: false}")
+    output = run_helm("template", str(chart), program=program).stdout
+    assert "--adopt-keys=default\n" in output
+    assert "habitat-ring-default-key" in output
+
+
 def test_parent_chart_can_remove_the_user_and_the_priority_class(render):
     output = render({"runAsUser": "", "priorityClassName": "", "admission.excludedNamespaces": None}, "parent")
     assert [text in output for text in ("kind: Deployment", "runAsUser:", "priorityClassName:")] == [True, False, False]

@@ -22,13 +22,13 @@ from testbed.installation.chart import (
     pods,
     render_with,
     template,
-    variables,
 )
 from testbed.installation.manifests import Document, named, parse
 from testbed.manual.page import passage
 from webhook.admission.policy.reader import read_policy
-from webhook.common.runtime.settings import environment_variable
+from webhook.common.runtime.settings import flag
 from webhook.controller.settings import ControllerSettings
+from webhook.diagnosis.explain.installed import arguments
 
 pytestmark = pytest.mark.usefixtures("programs")
 
@@ -111,8 +111,7 @@ def test_role_takes_variables_and_annotations_that_override_common_ones(role: st
     own = {f"{role}_deploymentAnnotations": {"a": "own"}, f"{role}_env": {"HTTPS_PROXY": "http://proxy:3128"}}
     documents = render_with(**own, commonAnnotations={"a": "common"})
     assert [d["metadata"]["name"] for d in documents if d["metadata"]["annotations"]["a"] == "own"] == [ROLES[role]]
-    ours = [{"name": "HABITAT_WEBHOOK_SHORT_LEASE", "value": "true"}] if role == "controller" else []
-    assert container(documents, ROLES[role])["env"] == [*ours, {"name": "HTTPS_PROXY", "value": "http://proxy:3128"}]
+    assert container(documents, ROLES[role])["env"] == [{"name": "HTTPS_PROXY", "value": "http://proxy:3128"}]
 
 
 @pytest.mark.parametrize("own", ["own", ""])
@@ -285,8 +284,8 @@ def test_only_a_default_request_is_lowered_to_the_limit(resources: dict[str, Any
 def test_labels_and_annotations_of_created_objects_reach_the_controller() -> None:
     labels, annotations = {"team": "platform"}, {"example.com/owner": 'ann, "bob"'}
     documents = render_with(controller_objectLabels=labels, controller_objectAnnotations=annotations)
-    environment = variables(container(documents, CONTROLLER))
-    settings = {name: environment[environment_variable(name)] for name in ("object_labels", "object_annotations")}
+    flags = arguments(named(documents, "Deployment", "habitat-webhook-controller"))
+    settings = {name: flags[flag(name)] for name in ("object_labels", "object_annotations")}
     assert ControllerSettings(**settings).object_metadata() == {"labels": labels, "annotations": annotations}
 
 

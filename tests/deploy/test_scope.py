@@ -3,12 +3,13 @@
 import pytest
 
 from testbed.installation import permissions_page
-from testbed.installation.chart import CONTROLLER, NAMESPACE, SERVE, command_line, container, template
-from testbed.installation.manifests import DEPLOY, parse
+from testbed.installation.chart import CONTROLLER, NAMESPACE, SERVE, container, template
+from testbed.installation.manifests import DEPLOY, named, parse
 from testbed.installation.permissions_page import EVERYTHING, TEAM, rules
 from testbed.manual.page import passage
 from webhook.common.objects.selectors import parse_selector
 from webhook.diagnosis.explain.entries import watched_namespaces, webhook_entries
+from webhook.diagnosis.explain.installed import engine_settings
 
 pytestmark = pytest.mark.usefixtures("programs")
 
@@ -47,8 +48,11 @@ def test_core_reads_only_pods_and_services_of_a_team() -> None:
         ("controller", "events"): ("create", "patch"),
     }
     for role in (SERVE, CONTROLLER):
-        flags = set(command_line(container(parse(rendered), role)))
+        flags = set(container(parse(rendered), role)["args"])
         assert flags >= {"--gossip=none", "--ignore-config-maps", f"--watch-namespaces={TEAM}"}
+    settings = engine_settings(named(parse(rendered), "Deployment", "habitat-webhook"))
+    assert (settings.talks_to_supervisors, settings.watches_config_maps) == (False, False)
+    assert settings.watch_namespaces == {TEAM}
 
 
 def test_manual_lists_the_permissions_of_the_core() -> None:

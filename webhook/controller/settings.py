@@ -1,10 +1,8 @@
 """The settings of `habitat-webhook controller`. Each field is also a flag and an environment variable."""
 
-from collections.abc import Collection
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import timedelta
 from pathlib import Path
-from typing import Any
 
 import orjson
 
@@ -33,23 +31,18 @@ from webhook.rings.leaders.timings import HANDOVER_DELAY
 
 _MODES = ("managed", "none")
 
-SHORT_LEASE = {"lease_duration": 10.0, "lease_renew": 7.0, "lease_retry": 1.0}
-"""The times of --short-lease, which the chart sets."""
-
 
 @dataclass(frozen=True, slots=True)
 class ControllerSettings(CoreSettings):
     kubeconfig: Path = setting(Path(), "Kubeconfig file. Default: the pod's ServiceAccount, or else $KUBECONFIG.")
     namespace: str = setting("", "Namespace of the Lease. Default: that of the ServiceAccount, or of the context.")
     lease: str = setting(DEFAULT_LEASE, "Name of the Lease for leader election.")
-    lease_duration: float = setting(15.0, "Seconds without a renewal after which another controller takes over.")
+    # The standby has the Lease before a leader on the same dead node has had the time to step down.
+    lease_duration: float = setting(10.0, "Seconds without a renewal after which another controller takes over.")
     lease_renew: float = setting(
-        10.0, "Seconds that a leader may act after a renewal. Must be less than --lease-duration."
+        7.0, "Seconds that a leader may act after a renewal. Must be less than --lease-duration."
     )
-    lease_retry: float = setting(2.0, "Seconds between two attempts to acquire or renew the Lease.")
-    short_lease: bool = setting(
-        default=False, doc="Use 10, 7 and 1 seconds for the three times of the Lease, unless you set one of them."
-    )
+    lease_retry: float = setting(1.0, "Seconds between two attempts to acquire or renew the Lease.")
     metrics_listen: str = setting(
         "0.0.0.0:8080",
         "Address for /livez, /readyz and /metrics in plain HTTP, as host:port. Port 0 selects a free port.",
@@ -138,19 +131,6 @@ class ControllerSettings(CoreSettings):
         "", "Address of an image builder, which builds missing images, such as http://image-builder:8081."
     )
 
-    def with_lease_times(self, given: Collection[str]) -> ControllerSettings:
-        """Apply --short-lease. `given` names the fields that the user has set.
-
-        The three times depend on each other. If the user sets one, the others keep their defaults where these fit.
-        """
-        unset: dict[str, Any] = {name: seconds for name, seconds in SHORT_LEASE.items() if name not in given}
-        if not self.short_lease or (unset != SHORT_LEASE and self._has_ordered_lease_times()):
-            return self
-        return replace(self, **unset)
-
-    def _has_ordered_lease_times(self) -> bool:
-        return self.lease_retry < self.lease_renew < self.lease_duration
-
     def validate(self) -> None:
         """Raise SettingError for the first invalid setting."""
         parse_address(self.metrics_listen, "--metrics-listen")
@@ -158,7 +138,7 @@ class ControllerSettings(CoreSettings):
         check_log_level(self.log_level)
         if self.namespace:
             check_namespace(self.namespace, "--namespace")
-        if not self._has_ordered_lease_times():
+        if not self.lease_retry < self.lease_renew < self.lease_duration:
             raise SettingError(
                 f"--lease-retry {self.lease_retry:g}, --lease-renew {self.lease_renew:g} and --lease-duration "
                 f"{self.lease_duration:g}: each must be less than the next"

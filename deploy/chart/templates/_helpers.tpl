@@ -7,7 +7,13 @@ Add the values that are missing. Helm removes those that are null, and `helm upg
 values.yaml by that of the installed release (helm, pkg/action/upgrade.go, reuseValues). Each template calls this first.
 */}}
 {{- define "habitat-webhook.completeValues" -}}
-{{- $isFromFirstRelease := not (hasKey .Values "enabled") -}}
+{{- /*
+Helm stores the values of 0.1.0 again with each --reuse-values, so an installation of any later version can still have
+them. They lack `enabled` and adoptKeys, and the keys of their rings cannot be derived from the master key.
+*/ -}}
+{{- if and .Values.rings (not (hasKey .Values "enabled")) (not (hasKey .Values.rings "adoptKeys")) -}}
+{{- $_ := set .Values.rings "adoptKeys" (list "default") -}}
+{{- end -}}
 {{- range $entry := .Files.Get "unset-values.yaml" | fromYamlArray -}}
 {{- $path := first $entry | splitList "." -}}
 {{- $group := $.Values -}}
@@ -15,7 +21,7 @@ values.yaml by that of the installed release (helm, pkg/action/upgrade.go, reuse
 {{- $group = get $group . -}}
 {{- end -}}
 {{- if kindIs "invalid" (index $group (last $path)) -}}
-{{- $_ := set $group (last $path) ($isFromFirstRelease | ternary (last $entry) (index $entry 1)) -}}
+{{- $_ := set $group (last $path) (last $entry) -}}
 {{- end -}}
 {{- end -}}
 {{- end }}
@@ -209,10 +215,7 @@ Templates cannot tell defaults from the user's values, so the default requests o
 {{- toYaml $resources -}}
 {{- end }}
 
-{{/*
-Fields of a role's container. `settings` has the variables for settings that some release does not know: a pinned image of
-that release would exit on the flag, but ignores the variable. Like flags, they take precedence over the role's `env`.
-*/}}
+{{/* Fields of a role's container. */}}
 {{- define "habitat-webhook.container" -}}
 image: {{ include "habitat-webhook.image" .root | quote }}
 imagePullPolicy: {{ .root.Values.image.pullPolicy }}
@@ -222,7 +225,7 @@ securityContext:
   capabilities: {drop: [ALL, NET_RAW]} # Some rules require NET_RAW by name.
 resources:
   {{- include "habitat-webhook.resources" .role.resources | nindent 2 }}
-{{- with merge (dict) (.settings | default dict) .role.env }}
+{{- with .role.env }}
 env:
   {{- range $name, $value := . }}
   - {name: {{ $name }}, value: {{ $value | quote }}}

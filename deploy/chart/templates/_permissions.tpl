@@ -96,12 +96,15 @@ subjects:
 {{- end -}}
 {{- end }}
 
-{{/* The variables for the settings that both roles need about the scope and the features. */}}
-{{- define "habitat-webhook.scopeSettings" -}}
+{{/* The flags that both roles need about the scope and the features. */}}
+{{- define "habitat-webhook.scopeFlags" -}}
 {{- with .Values.watchNamespaces }}
-HABITAT_WEBHOOK_WATCH_NAMESPACES: {{ join "," . | quote }}
+- --watch-namespaces={{ join "," . }}
+{{- end }}
+{{- if ne .Values.rings.gossip "managed" }}
+- --gossip={{ .Values.rings.gossip }}
 {{- end }}
 {{- if not .Values.rings.watchConfigMaps }}
-HABITAT_WEBHOOK_IGNORE_CONFIG_MAPS: "true"
+- --ignore-config-maps
 {{- end }}
 {{- end }}

@@ -1,20 +1,9 @@
 {{- include "habitat-webhook.completeValues" . }}
 {{- $name := include "habitat-webhook.fullname" . }}
 {{- $scope := dict "root" . "component" "controller" "role" .Values.controller "name" (printf "%s-controller" $name) }}
-{{- /* The standby has the Lease before a leader on the same dead node has had the time to step down. */}}
-{{- $_ := set $scope "settings" (merge (dict "HABITAT_WEBHOOK_SHORT_LEASE" "true") (include "habitat-webhook.scopeSettings" . | fromYaml)) }}
-{{- with .Values.controller.objectLabels }}
-  {{- $_ := set $scope.settings "HABITAT_WEBHOOK_OBJECT_LABELS" (toJson .) }}
-{{- end }}
-{{- with .Values.controller.objectAnnotations }}
-  {{- $_ := set $scope.settings "HABITAT_WEBHOOK_OBJECT_ANNOTATIONS" (toJson .) }}
-{{- end }}
 {{- $days := .Values.certificates.managed }}
 {{- if lt (int $days.caDays) (mul 3 (int $days.leafDays) | int) }}
   {{- fail (printf "certificates.managed.caDays is %d and leafDays is %d: a CA must be valid at least three times as long as the certificate. Set caDays to %d or more, or lower leafDays." (int $days.caDays) (int $days.leafDays) (mul 3 (int $days.leafDays))) }}
-{{- end }}
-{{- if .Values.rings.startRollouts }}
-  {{- $_ := set $scope.settings "HABITAT_WEBHOOK_START_ROLLOUTS" "true" }}
 {{- end }}
 # The controller. The roles of the same name have its permissions.
 {{- if .Values.controller.serviceAccount.create }}
@@ -76,8 +65,17 @@ spec:
             - --shared-rings={{ include "habitat-webhook.sharedRings" . }}
             {{- end }}
             - --adopt-keys={{ join "," .Values.rings.adoptKeys }}
-            {{- if ne .Values.rings.gossip "managed" }}
-            - --gossip={{ .Values.rings.gossip }}
+            {{- with include "habitat-webhook.scopeFlags" . | trim }}
+            {{- . | nindent 12 }}
+            {{- end }}
+            {{- if .Values.rings.startRollouts }}
+            - --start-rollouts
+            {{- end }}
+            {{- with .Values.controller.objectLabels }}
+            - {{ printf "--object-labels=%s" (toJson .) | quote }}
+            {{- end }}
+            {{- with .Values.controller.objectAnnotations }}
+            - {{ printf "--object-annotations=%s" (toJson .) | quote }}
             {{- end }}
             {{- if not .Values.controller.injectionCheck }}
             - --injection-check=0

@@ -2,10 +2,6 @@
 {{- $ := . }}
 {{- $name := include "habitat-webhook.fullname" . }}
 {{- $scope := dict "root" . "component" "admission" "role" .Values.serve "name" $name }}
-{{- $_ := set $scope "settings" (include "habitat-webhook.scopeSettings" . | fromYaml) }}
-{{- if ne .Values.rings.gossip "managed" }}
-  {{- $_ := set $scope.settings "HABITAT_WEBHOOK_GOSSIP" .Values.rings.gossip }}
-{{- end }}
 {{- include "habitat-webhook.checkNamespaces" . }}
 {{- $delay := int .Values.serve.shutdownDelay }}
 {{- $drain := int .Values.serve.drainTimeout }}
@@ -96,6 +92,9 @@ spec:
             - --cluster-domain={{ .Values.clusterDomain }}
             {{- with .Values.rings.shared }}
             - --shared-rings={{ include "habitat-webhook.sharedRings" . }}
+            {{- end }}
+            {{- with include "habitat-webhook.scopeFlags" . | trim }}
+            {{- . | nindent 12 }}
             {{- end }}
             - --policy=/etc/habitat-webhook/policy/policy.yaml
             - --policy-config-map={{ include "habitat-webhook.policyConfigMap" . }}

@@ -5,12 +5,6 @@
     ports:
     - {protocol: TCP}
 - {op: replace, path: /Deployment habitat-webhook-controller/metadata/annotations/chart.habitat.sh~1permissions, value: '{"habitat-webhook-certificates":{"cluster":[{"apiGroups":["admissionregistration.k8s.io"],"resources":["mutatingwebhookconfigurations","validatingwebhookconfigurations"],"verbs":["list","watch"]},{"apiGroups":["admissionregistration.k8s.io"],"resourceNames":["habitat-webhook"],"resources":["mutatingwebhookconfigurations","validatingwebhookconfigurations"],"verbs":["patch"]}],"own":[{"apiGroups":[""],"resourceNames":["habitat-webhook-ca","habitat-webhook-tls"],"resources":["secrets"],"verbs":["get","update"]},{"apiGroups":[""],"resources":["secrets"],"verbs":["create"]}]},"habitat-webhook-controller":{"cluster":[{"apiGroups":[""],"resources":["namespaces"],"verbs":["list"]}],"own":[{"apiGroups":["coordination.k8s.io"],"resourceNames":["habitat-webhook-controller"],"resources":["leases"],"verbs":["get","update"]},{"apiGroups":[""],"resourceNames":["habitat-webhook-ring-keys"],"resources":["secrets"],"verbs":["get"]},{"apiGroups":[""],"resourceNames":["habitat-webhook-keyless-rings"],"resources":["configmaps"],"verbs":["patch"]},{"apiGroups":["coordination.k8s.io"],"resources":["leases"],"verbs":["create"]},{"apiGroups":[""],"resources":["secrets"],"verbs":["create"]}],"teams":[{"apiGroups":[""],"resources":["pods"],"verbs":["list","watch","patch"]},{"apiGroups":[""],"resources":["events"],"verbs":["list"]},{"apiGroups":[""],"resources":["services"],"verbs":["list","watch","create","update","delete"]},{"apiGroups":[""],"resources":["persistentvolumeclaims"],"verbs":["get"]},{"apiGroups":[""],"resources":["configmaps"],"verbs":["get","list","watch"]},{"apiGroups":[""],"resources":["secrets"],"verbs":["create"]},{"apiGroups":[""],"resourceNames":["habitat-ring-default-key"],"resources":["secrets"],"verbs":["get"]},{"apiGroups":["events.k8s.io"],"resources":["events"],"verbs":["create","patch"]}]},"habitat-webhook-follow":{"teams":[{"apiGroups":["apps"],"resources":["deployments","statefulsets","daemonsets"],"verbs":["list","watch","patch"]}]}}'}
-- op: add
-  path: /Deployment habitat-webhook-controller/spec/template/spec/containers/0/env/1
-  value: {name: HTTPS_PROXY, value: 'http://proxy.example.com:3128'}
-- op: add
-  path: /Deployment habitat-webhook-controller/spec/template/spec/containers/0/env/2
-  value: {name: NO_PROXY, value: 10.96.0.1}
 - {op: add, path: /Deployment habitat-webhook-controller/spec/template/spec/containers/0/args/7, value: --follow}
 - {op: add, path: /Deployment habitat-webhook-controller/spec/template/spec/containers/0/args/8, value: '--follow-builder=https://bldr.example.com'}
 - {op: add, path: /Deployment habitat-webhook-controller/spec/template/spec/containers/0/args/9, value: --follow-target=x86_64-linux}
@@ -28,6 +22,11 @@
 - op: add
   path: /Deployment habitat-webhook-controller/spec/template/spec/containers/0/volumeMounts/4
   value: {name: ca, mountPath: /etc/habitat-webhook/ca, readOnly: true}
+- op: add
+  path: /Deployment habitat-webhook-controller/spec/template/spec/containers/0/env
+  value:
+  - {name: HTTPS_PROXY, value: 'http://proxy.example.com:3128'}
+  - {name: NO_PROXY, value: 10.96.0.1}
 - op: add
   path: /Deployment habitat-webhook-controller/spec/template/spec/volumes/2
   value:

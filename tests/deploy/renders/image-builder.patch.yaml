@@ -5,17 +5,15 @@
     ports:
     - {protocol: TCP}
 - {op: replace, path: /Deployment habitat-webhook-controller/metadata/annotations/chart.habitat.sh~1permissions, value: '{"habitat-webhook-certificates":{"cluster":[{"apiGroups":["admissionregistration.k8s.io"],"resources":["mutatingwebhookconfigurations","validatingwebhookconfigurations"],"verbs":["list","watch"]},{"apiGroups":["admissionregistration.k8s.io"],"resourceNames":["habitat-webhook"],"resources":["mutatingwebhookconfigurations","validatingwebhookconfigurations"],"verbs":["patch"]}],"own":[{"apiGroups":[""],"resourceNames":["habitat-webhook-ca","habitat-webhook-tls"],"resources":["secrets"],"verbs":["get","update"]},{"apiGroups":[""],"resources":["secrets"],"verbs":["create"]}]},"habitat-webhook-controller":{"cluster":[{"apiGroups":[""],"resources":["namespaces"],"verbs":["list"]}],"own":[{"apiGroups":["coordination.k8s.io"],"resourceNames":["habitat-webhook-controller"],"resources":["leases"],"verbs":["get","update"]},{"apiGroups":[""],"resourceNames":["habitat-webhook-ring-keys"],"resources":["secrets"],"verbs":["get"]},{"apiGroups":[""],"resourceNames":["habitat-webhook-keyless-rings"],"resources":["configmaps"],"verbs":["patch"]},{"apiGroups":["coordination.k8s.io"],"resources":["leases"],"verbs":["create"]},{"apiGroups":[""],"resources":["secrets"],"verbs":["create"]}],"teams":[{"apiGroups":[""],"resources":["pods"],"verbs":["list","watch","patch"]},{"apiGroups":[""],"resources":["events"],"verbs":["list"]},{"apiGroups":[""],"resources":["services"],"verbs":["list","watch","create","update","delete"]},{"apiGroups":[""],"resources":["persistentvolumeclaims"],"verbs":["get"]},{"apiGroups":[""],"resources":["configmaps"],"verbs":["get","list","watch"]},{"apiGroups":[""],"resources":["secrets"],"verbs":["create"]},{"apiGroups":[""],"resourceNames":["habitat-ring-default-key"],"resources":["secrets"],"verbs":["get"]},{"apiGroups":["events.k8s.io"],"resources":["events"],"verbs":["create","patch"]}]},"habitat-webhook-follow":{"teams":[{"apiGroups":["apps"],"resources":["deployments","statefulsets","daemonsets"],"verbs":["list","watch","patch"]}]},"habitat-webhook-start-rollouts":{"teams":[{"apiGroups":["apps"],"resources":["deployments","statefulsets","daemonsets"],"verbs":["patch"]}]}}'}
-- op: add
-  path: /Deployment habitat-webhook-controller/spec/template/spec/containers/0/env/1
-  value: {name: HABITAT_WEBHOOK_START_ROLLOUTS, value: 'true'}
-- {op: add, path: /Deployment habitat-webhook-controller/spec/template/spec/containers/0/args/7, value: --follow}
-- {op: add, path: /Deployment habitat-webhook-controller/spec/template/spec/containers/0/args/8, value: '--follow-builder=https://bldr.habitat.sh'}
-- {op: add, path: /Deployment habitat-webhook-controller/spec/template/spec/containers/0/args/9, value: --follow-target=x86_64-linux}
-- {op: add, path: /Deployment habitat-webhook-controller/spec/template/spec/containers/0/args/10, value: --follow-interval=60}
-- {op: add, path: /Deployment habitat-webhook-controller/spec/template/spec/containers/0/args/11, value: '--follow-registries=registry.example.com:5000'}
-- {op: add, path: /Deployment habitat-webhook-controller/spec/template/spec/containers/0/args/12, value: --follow-token-file=/etc/habitat-webhook/builder/token}
-- {op: add, path: /Deployment habitat-webhook-controller/spec/template/spec/containers/0/args/13, value: --follow-ca=/etc/habitat-webhook/ca/ca.crt}
-- {op: add, path: /Deployment habitat-webhook-controller/spec/template/spec/containers/0/args/14, value: '--follow-image-builder=http://habitat-webhook-image-builder.habitat-webhook.svc:8081'}
+- {op: add, path: /Deployment habitat-webhook-controller/spec/template/spec/containers/0/args/7, value: --start-rollouts}
+- {op: add, path: /Deployment habitat-webhook-controller/spec/template/spec/containers/0/args/8, value: --follow}
+- {op: add, path: /Deployment habitat-webhook-controller/spec/template/spec/containers/0/args/9, value: '--follow-builder=https://bldr.habitat.sh'}
+- {op: add, path: /Deployment habitat-webhook-controller/spec/template/spec/containers/0/args/10, value: --follow-target=x86_64-linux}
+- {op: add, path: /Deployment habitat-webhook-controller/spec/template/spec/containers/0/args/11, value: --follow-interval=60}
+- {op: add, path: /Deployment habitat-webhook-controller/spec/template/spec/containers/0/args/12, value: '--follow-registries=registry.example.com:5000'}
+- {op: add, path: /Deployment habitat-webhook-controller/spec/template/spec/containers/0/args/13, value: --follow-token-file=/etc/habitat-webhook/builder/token}
+- {op: add, path: /Deployment habitat-webhook-controller/spec/template/spec/containers/0/args/14, value: --follow-ca=/etc/habitat-webhook/ca/ca.crt}
+- {op: add, path: /Deployment habitat-webhook-controller/spec/template/spec/containers/0/args/15, value: '--follow-image-builder=http://habitat-webhook-image-builder.habitat-webhook.svc:8081'}
 - op: add
   path: /Deployment habitat-webhook-controller/spec/template/spec/containers/0/volumeMounts/2
   value: {name: builder, mountPath: /etc/habitat-webhook/builder, readOnly: true}

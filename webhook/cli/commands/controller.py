@@ -1,10 +1,8 @@
 """`habitat-webhook controller`: reconcile the rings of a cluster and the webhook's certificates."""
 
-from dataclasses import asdict
 from typing import Any
 
 import click
-from click.core import ParameterSource
 
 from webhook.cli.options.settings import build_settings, settings_options
 from webhook.common.runtime.errors import CommandError
@@ -31,9 +29,7 @@ def controller(**values: Any) -> None:
     object per line.
     """
     refuse_windows("controller")
-    source_of = click.get_current_context().get_parameter_source
-    given = [name for name in values if source_of(name) is not ParameterSource.DEFAULT]
-    settings = build_settings(ControllerSettings, asdict(ControllerSettings(**values).with_lease_times(given)))
+    settings = build_settings(ControllerSettings, values)
     from webhook.common.kube.errors import ConfigError
     from webhook.controller.run import run
 

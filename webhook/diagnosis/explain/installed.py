@@ -75,7 +75,7 @@ def pod_spec(deployment: Mapping[str, Any]) -> Mapping[str, Any]:
 
 
 def arguments(deployment: Mapping[str, Any]) -> dict[str, str]:
-    """Return the flags and environment variables of a Deployment's containers, with their values."""
+    """Return the flags and environment variables of a Deployment's containers. A switch has the value "true"."""
     values: dict[str, str] = {}
     for container in sequence(pod_spec(deployment), "containers"):
         values |= {
@@ -85,10 +85,8 @@ def arguments(deployment: Mapping[str, Any]) -> dict[str, str]:
             name, equals, value = argument.partition("=")
             if equals:
                 values[name] = value
-            elif name.startswith("--") and not following.startswith(
-                "-"
-            ):  # The Helm value extraArgs may have this form.
-                values[name] = following
+            elif name.startswith("--"):  # The Helm value extraArgs may have a value as an argument of its own.
+                values[name] = "true" if following.startswith("-") else following
     return values
 
 
