@@ -21,7 +21,7 @@ from testbed.controlplane.programs import ensure_program
 from testbed.image.product import cached_image
 from testbed.installation.chart import HelmError
 from testbed.node.machine import NodeError
-from testbed.releases import LAST_RELEASE, with_release_names
+from testbed.releases import LAST_RELEASE
 from testbed.servers.builder import fake_builder
 from testbed.services import (
     age,
@@ -152,7 +152,6 @@ def _parser(available: Sequence[Scenario]) -> argparse.ArgumentParser:
     add(
         "patterns",
         nargs="*",
-        type=with_release_names,
         metavar="OPERATION",
         help="such as web, web/restart, or 'redis/*/drain' (default: all)",
     )
@@ -216,12 +215,8 @@ def _installed_product(
     if any(scenario.name == "installation/argo-cd" for scenario in scenarios):
         ensure_program("argocd")
     upgrades = [scenario.batch.name for scenario in scenarios if scenario.batch and scenario in upgrade.SCENARIOS]
-    upgrades += [gateway.BEFORE_TOKENS for scenario in scenarios if "gateway/rollback" in scenario.operations]
-    upgrades += [first.BEFORE_STAND_INS for scenario in scenarios if "binds/first/upgrade" in scenario.operations]
     upgrades += [config_sources.BEFORE_REPORTS for scenario in scenarios if scenario.name == config_sources.UPGRADE]
-    upgrades += [bind_restarts.BEFORE_SAVED_STATE for s in scenarios if "binds/upgrade" in s.operations]
-    upgrades += ["0.6.0" for s in scenarios if s.name.startswith("hardened/upgrade")]
-    upgrades += ["0.5.0" for s in scenarios if s.name == "installation/move"]
+    upgrades += [hardening.FIRST_VOLUMES for s in scenarios if s.name.startswith("hardened/upgrade")]
     upgrades += [LAST_RELEASE for s in scenarios if s.name in (delivery.NAME, no_controller.NAME)]
     for commit in upgrades:
         cached_image(tree_of(commit))

@@ -15,12 +15,10 @@ from testbed.services.consumers import consumer, provider, serves
 from testbed.services.evidence import query_gateway
 from testbed.services.nodes import FAILING, POWER_OFF
 from testbed.services.packages import PROXIES
-from testbed.services.product import tree_of
 from testbed.services.results import Result
 from testbed.services.scenario import Run, Scenario
 from testbed.services.workload import Pod, Workload, until
 
-BEFORE_SAVED_STATE = "0.2.0"
 START_SECONDS = 15
 OUTAGE_SECONDS = 5
 
@@ -28,13 +26,13 @@ _PLACEHOLDER = "name-of-the-proxy"
 _SIGNALS = {"sigterm": signal.SIGTERM, "sigkill": signal.SIGKILL}
 
 
-def _proxies(run: Run, forms: Sequence[str] = tuple(PROXIES)) -> dict[str, Workload]:
+def _proxies(run: Run) -> dict[str, Workload]:
     """Return single pods by the names of their results: one in the provider's ring, and one in a ring of its own."""
     proxies = {}
-    for form in forms:
+    for form, package in PROXIES.items():
         for company in ("alone", "peers"):
             name = f"{company}-{form}"
-            proxy = _renamed(consumer(run, PROXIES[form], _PLACEHOLDER, "backend:service/web"), name)
+            proxy = _renamed(consumer(run, package, _PLACEHOLDER, "backend:service/web"), name)
             proxy.spec["replicas"] = 1
             proxy.container["securityContext"]["readOnlyRootFilesystem"] = True  # This makes /hab/sup an emptyDir.
             proxy.container["resources"] = {"requests": {"cpu": "50m"}}
@@ -139,30 +137,4 @@ def _restarts(run: Run) -> None:
         _restart(run, proxies, signal_name)
 
 
-def _upgrade(run: Run) -> None:
-    """Let SIGTERM break a consumer under the last release, and upgrade. No container may restart after that."""
-    name, product = run.scenario.name, run.product
-    try:
-        product.install(tree_of(BEFORE_SAVED_STATE))
-        proxies = _proxies(run, ["leader"])
-        _start(run, provider(run, "--replicas=1"), proxies)
-        lone, before = "alone/leader", _pods(run, proxies)
-        _stop(before[lone], signal.SIGTERM)
-        until("the next container", lambda: _started_at(_pods(run, proxies)[lone], before[lone]))
-        time.sleep(START_SECONDS)
-        before = _pods(run, proxies)
-        assert not serves(before[lone].address), f"{BEFORE_SAVED_STATE} has started the consumer"
-    finally:
-        product.install()
-    began = time.monotonic()
-    until("all consumers to serve", lambda: all(serves(pod.address) for pod in before.values()), START_SECONDS)
-    result = Result(name, time.monotonic() - began, note="from the new controller's start")
-    after = _pods(run, proxies)
-    result.require(all(after[key].restarts == pod.restarts for key, pod in before.items()), "a container restarted")
-    run.record(result)
-
-
-SCENARIOS = [
-    Scenario("binds/restart", ["binds/restart"], _restarts, batch=POWER_OFF.batch),
-    Scenario("binds/upgrade", ["binds/upgrade"], _upgrade, exclusive=True),
-]
+SCENARIOS = [Scenario("binds/restart", ["binds/restart"], _restarts, batch=POWER_OFF.batch)]

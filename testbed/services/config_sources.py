@@ -19,7 +19,7 @@ from testbed.services.upgrade import restored
 from testbed.services.workload import Pod, Workload, until
 from webhook.common.names.keys import CONFIG_CHECKSUM
 
-BEFORE_REPORTS = "0.2.0"
+BEFORE_REPORTS = "699f5069"
 """The last commit whose init container neither checks nor reports its copies."""
 REPORT_SECONDS, REFRESH_SECONDS = 30, 120
 QUIET_SECONDS = 10

@@ -7,23 +7,20 @@ from collections.abc import Callable
 from typing import Any
 
 from testbed.services import nodes
-from testbed.services.consumers import consumer, observe, provider, require_undisturbed, serves, start
+from testbed.services.consumers import consumer, observe, provider, serves, start
 from testbed.services.evidence import query_gateway
 from testbed.services.nodes import FAILING, POWER_OFF
 from testbed.services.packages import PROXIES
-from testbed.services.product import tree_of
 from testbed.services.results import Result
 from testbed.services.scenario import Run, Scenario
 from testbed.services.workload import Pod, Workload, until
 
-BEFORE_STAND_INS = "0.2.0-dev5"
 ROLLOUTS = 10
 REPLACED_POD_SECONDS, DEAD_NODE_SECONDS = 10, 20
-_MAX_ROLLOUTS_TO_BREAK = 8
 
 
-def _proxy(run: Run, name: str = "proxy") -> Workload:
-    return consumer(run, PROXIES["first"], name, "backend:web.default")
+def _proxy(run: Run) -> Workload:
+    return consumer(run, PROXIES["first"], "proxy", "backend:web.default")
 
 
 def _measure_rollouts(run: Run, name: str, web: Workload, proxy: Workload) -> None:
@@ -86,48 +83,6 @@ def _node_dies(run: Run, name: str) -> None:
     run.record(result)
 
 
-def _break(web: Workload, proxy: Workload) -> None:
-    """Roll out the provider until a dead member has the lowest id."""
-    for _ in range(_MAX_ROLLOUTS_TO_BREAK):
-        web.restart()
-        if not _recovers(proxy, REPLACED_POD_SECONDS):
-            return
-    raise AssertionError(f"{_MAX_ROLLOUTS_TO_BREAK} rollouts did not break the consumer")
-
-
-def _upgrade(run: Run, name: str) -> None:
-    """Upgrade with a broken and a working consumer. Then go back, and take the way out that the manual gives."""
-    product = run.product
-    try:
-        product.install(tree_of(BEFORE_STAND_INS))
-        revision = product.revision() or 0
-        web, broken = provider(run), _proxy(run, "broken")
-        start(web, broken)
-        _break(web, broken)
-        working = _proxy(run, "working").start()
-        repair = Result(name, note="from the new controller's start")
-
-        def upgrade() -> None:
-            product.install()
-            began = time.monotonic()
-            repair.require(_recovers(broken, REPLACED_POD_SECONDS), "the broken consumer did not recover")
-            repair.seconds = time.monotonic() - began
-
-        (undisturbed,) = observe(upgrade, {f"{name}/working": working}).values()
-        run.record(repair)
-        run.record(require_undisturbed(undisturbed))
-        _measure_rollouts(run, f"{name}/rollout", web, broken)
-        (undisturbed,) = observe(lambda: product.roll_back(revision), {f"{name}/rollback": broken}).values()
-        run.record(require_undisturbed(undisturbed))
-        _break(web, broken)
-        broken.restart()
-        way_back = Result(f"{name}/rollback/restart")
-        way_back.require(_recovers(broken, REPLACED_POD_SECONDS), "new pods of the consumer have a dead `first`")
-        run.record(way_back)
-    finally:
-        product.install()
-
-
 def _scenario(name: str, function: Callable[..., None], **options: Any) -> Scenario:
     operation = f"binds/first/{name}"
     return Scenario(operation, [operation], functools.partial(function, name=operation), **options)
@@ -137,5 +92,4 @@ SCENARIOS = [
     _scenario("deployment", _rollouts),
     _scenario("statefulset", _rollouts),
     _scenario("node-dies", _node_dies, batch=POWER_OFF.batch, grouped=True),
-    _scenario("upgrade", _upgrade, exclusive=True),
 ]

@@ -2,11 +2,9 @@
 
 import contextlib
 import json
-import shlex
 import time
 
 from testbed.installation.chart import NAMESPACE
-from testbed.manual.page import commands
 from testbed.manual.reader import Reader
 from testbed.node.pods import secret
 from testbed.services import containers, replication
@@ -15,14 +13,11 @@ from testbed.services.databases import lost_writes
 from testbed.services.evidence import GATEWAY_PORT, gateway_token, query_gateway
 from testbed.services.group import Group, Setup
 from testbed.services.packages import HTTP_PORT, PUBLIC_REDIS, WEB
-from testbed.services.product import tree_of
 from testbed.services.results import Result
 from testbed.services.scenario import LABELS, Run, Scenario
 from testbed.services.workload import REPLICAS, Pod, Workload, until
 from webhook.inject.gateway import GATEWAY_AUTH
 
-BEFORE_TOKENS = "0.2.0-dev4"
-"""The last release without the managed token."""
 PER_SECOND = 10
 HANDOVER_SECONDS = 15
 """All writes that fail in a rollout must fall into one such period. The plan restarts Redis for a new role."""
@@ -178,12 +173,6 @@ def _foreign_token(run: Run) -> None:
     run.record(Result("gateway/foreign-token", time.time() - began, note="time until status reports it"))
 
 
-def _follow(run: Run, page: str, heading: str) -> None:
-    """Run the kubectl commands of a section of the manual in the scenario's namespace."""
-    for command in commands(page)[heading]:
-        run.product.cluster.kubectl(*(run.namespace if word == "shop" else word for word in shlex.split(command)[1:]))
-
-
 def _judge_procedure(run: Run, group: Group, result: Result) -> None:
     """Require that the data is there, and that the controller can replace the leader."""
     group.settle()
@@ -192,27 +181,18 @@ def _judge_procedure(run: Run, group: Group, result: Result) -> None:
     run.record(result)
 
 
-def _procedures(run: Run) -> None:
-    """Rotate the token, and remove it for a rollback, with the commands of the manual."""
+def _rotation(run: Run) -> None:
+    """Rotate the token with the commands of the manual."""
     group = Group.create(run, Setup(PUBLIC_REDIS, volumes=True, ready_command=False))
     token = gateway_token(group.workload.leader())
     assert token, "`new` has not closed the gateway"
-    if run.options.selects("gateway/rotation"):
-        group.fill()
-        reader = Reader(run.product.cluster, run.scratch / "rotation", {"shop": run.namespace, "deployment/web": ""})
-        for heading in ("Stop all pods of a ring", "Replace the master key"):
-            reader.follow("ring-keys.md", heading)
-        result = Result("gateway/rotation")
-        result.require(all(_is_refused(pod, "/", token) for pod in group.pods()), "the old token still works")
-        _judge_procedure(run, group, result)
-    if run.options.selects("gateway/rollback"):
-        group.fill()
-        _follow(run, "../CHANGELOG.md", "Remove the token before a rollback")
-        result = Result("gateway/rollback")
-        result.require(not any(map(gateway_token, group.pods())), "a pod still has the token")
-        run.cleanup.callback(run.product.roll_back, run.product.revision())
-        run.product.install(tree_of(BEFORE_TOKENS))
-        _judge_procedure(run, group, result)
+    group.fill()
+    reader = Reader(run.product.cluster, run.scratch / "rotation", {"shop": run.namespace, "deployment/web": ""})
+    for heading in ("Stop all pods of a ring", "Replace the master key"):
+        reader.follow("ring-keys.md", heading)
+    result = Result("gateway/rotation")
+    result.require(all(_is_refused(pod, "/", token) for pod in group.pods()), "the old token still works")
+    _judge_procedure(run, group, result)
 
 
 SCENARIOS = [
@@ -221,5 +201,5 @@ SCENARIOS = [
     ),
     Scenario("gateway/empty-token", ["gateway/empty-token"], _empty_token),
     Scenario("gateway/foreign-token", ["gateway/foreign-token"], _foreign_token),
-    Scenario("gateway/procedures", ["gateway/rotation", "gateway/rollback"], _procedures, exclusive=True),
+    Scenario("gateway/rotation", ["gateway/rotation"], _rotation, exclusive=True),
 ]

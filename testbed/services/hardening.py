@@ -16,6 +16,7 @@ from testbed.controlplane.client import KubectlError
 from testbed.node import comparison
 from testbed.node.comparison import USERS, Case
 from testbed.node.pods import Manifest, Pods
+from testbed.releases import LAST_RELEASE
 from testbed.services import containers, nodes, runtimes
 from testbed.services.clients import FAILURES, http_get
 from testbed.services.databases import database_of
@@ -30,13 +31,14 @@ from testbed.services.workload import REPLICAS, Pod, host_volumes, until
 
 SERVE_SECONDS = 20
 """The time in which a restarted container must serve."""
-_COMPARED = ("0.5.0", "0.6.0")
+FIRST_VOLUMES = "b77fff5e"
+"""This commit has the first format of the volumes of hardened pods."""
 DELAY_SECONDS = 1
-"""A pod may be Ready this much later than with those releases."""
+"""A pod may be Ready this much later than with the last release."""
 
 _IMAGES = {"plain": runtimes.PLAIN, "hook": runtimes.WITH_INSTALL_HOOK}
 _GIVE_UP_SECONDS = 15
-_THIS_TREE = "new"
+_RELEASED, _THIS_TREE = "old", "new"
 
 Cases = Mapping[str, tuple[str, Case]]
 """The kind of image and the case of each pod, by its name."""
@@ -165,10 +167,10 @@ def _injected(run: Run, tree: Path, manifests: list[Manifest]) -> list[Manifest]
 
 
 def _releases(run: Run, program: str) -> None:
-    """Start each pod as every release injects it. Without the namespace's label, the webhook changes none."""
+    """Start each pod as the last release and this tree inject it. The webhook changes none without its label."""
     run.product.cluster.kubectl("label", "namespace", run.namespace, "habitat.sh/injection-")
     cases = [(kind, Case(*fields)) for kind in _IMAGES for fields in itertools.product(USERS, *[(False, True)] * 2)]
-    trees = {version: tree_of(version) for version in _COMPARED} | {_THIS_TREE: ROOT}
+    trees = {_RELEASED: tree_of(LAST_RELEASE), _THIS_TREE: ROOT}
     by_release = [
         _injected(run, tree, [_manifest(run, f"{version}-{n}", *case, program) for n, case in enumerate(cases)])
         for version, tree in trees.items()
@@ -183,10 +185,9 @@ def _releases(run: Run, program: str) -> None:
         result = Result(f"{run.scenario.name}/serves", own)
         result.require(own, f"{kind}-{case.name} does not serve")
         run.record(result)
-        for version in _COMPARED:
-            if own and (earlier := seconds.get(f"{version}-{number}")):
-                group = ("root" if case.user == comparison.ROOT else "hardened") + "-port" * case.names_port
-                delays.setdefault(f"{version}/{group}", []).append(own - earlier)
+        if own and (earlier := seconds.get(f"{_RELEASED}-{number}")):
+            group = ("root" if case.user == comparison.ROOT else "hardened") + "-port" * case.names_port
+            delays.setdefault(group, []).append(own - earlier)
     for name, values in delays.items():
         median, note = statistics.median(values), f"{len(values)} pairs, {min(values):.1f} to {max(values):.1f} s"
         result = Result(f"{run.scenario.name}/delay/{name}", median, note=note)
@@ -195,8 +196,8 @@ def _releases(run: Run, program: str) -> None:
 
 
 def _upgrade(run: Run, package: str) -> None:
-    """Take a database of the last release through an upgrade, a rollout, and the kill of its leader."""
-    product, tree, database = run.product, tree_of("0.6.0"), database_of(package)
+    """Take a database with the first format of volumes through an upgrade, a rollout, and the kill of its leader."""
+    product, tree, database = run.product, tree_of(FIRST_VOLUMES), database_of(package)
     run.member.together(lambda: product.install(tree))
     workload = run.new(package, "--topology=leader", "--storage=1Gi", "--restricted", tree=tree)
     run.cleanup.enter_context(host_volumes(workload, run.scratch, 0o777))

@@ -4,7 +4,7 @@ import functools
 import json
 
 from testbed.installation.manifests import parse
-from testbed.releases import releases_from
+from testbed.releases import LAST_RELEASE
 from testbed.services import postgresql, replication
 from testbed.services.clients import redis
 from testbed.services.databases import database_of
@@ -15,8 +15,9 @@ from testbed.services.results import Result
 from testbed.services.scenario import Run, Scenario
 from testbed.services.workload import Pod, Workload, host_volumes, until
 
-WITHOUT_SECRET, WITH_APPENDONLY = "0.2.0-dev3", releases_from("0.2.0-dev5")
-RELEASES = releases_from(WITHOUT_SECRET)
+WITHOUT_SECRET, WITHOUT_APPENDONLY = "5e1d6617", "2baf9306"
+"""The workloads of these commits store their passwords, or their data, in another way than today's."""
+RELEASES = (WITHOUT_SECRET, WITHOUT_APPENDONLY, LAST_RELEASE)
 _OWN_VALUE = "300"
 _PER_SECOND = 2
 
@@ -83,12 +84,12 @@ def _run_again(package: str, release: str, run: Run) -> None:
         group.judge_recovery(result)
     values = {_own_setting(package, pod.address) for pod in group.pods()}
     result.require(values == {_OWN_VALUE}, f"the user's setting is now {sorted(values)}")
-    if package == PUBLIC_REDIS and release in WITH_APPENDONLY:
+    if package == PUBLIC_REDIS and release == LAST_RELEASE:
         enabled = {replication.info(pod.address, "persistence")["aof_enabled"] for pod in group.pods()}
         result.require(enabled == {"1"}, "a member no longer has an append-only file")
         result.require(_gateway_auth(workload) == "managed", "the gateway is no longer closed")
     run.record(result)
-    if package == PUBLIC_REDIS and release not in (WITHOUT_SECRET, *WITH_APPENDONLY):
+    if package == PUBLIC_REDIS and release == WITHOUT_APPENDONLY:
         _turn_on_appendonly(run, group, line)
 
 

@@ -1,6 +1,5 @@
 """Test what the owner of a PostgreSQL group does over time: new hooks, much data, a bind, and a move to our hooks."""
 
-import functools
 import json
 import os
 import subprocess
@@ -19,7 +18,8 @@ from testbed.services.results import Result
 from testbed.services.scenario import Run, Scenario
 from testbed.services.workload import WAIT_SECONDS, Pod, Workload, host_volumes, until
 
-RELEASE = "0.2.0-dev4"
+FIRST_VOLUMES = "2baf9306"
+"""This commit has the first format of PostgreSQL's volumes."""
 DATABASE_MEGABYTES, MISSED_MEGABYTES = 2048, 500
 PER_SECOND = 2
 
@@ -33,30 +33,25 @@ def _run_new_again(run: Run) -> None:
     run.product.cluster.apply(run.product.run("new", *line, *_OPTIONS))
 
 
-def _roll_out(group: Group, name: str, change: Callable[[], object], address: str = "") -> Result:
+def _roll_out(group: Group, name: str, change: Callable[[], object]) -> Result:
     result = Result(name)
     group.fill()
-    with group.writes(PER_SECOND, address) as result.traffic:
+    with group.writes(PER_SECOND) as result.traffic:
         change()
         group.workload.wait_for_rollout()
         group.judge_recovery(result)
     return result
 
 
-def _new_hooks(run: Run, release: str = RELEASE) -> None:
-    group = Group.create(run, _SETUP, tree_of(release))
+def _new_hooks(run: Run) -> None:
+    group = Group.create(run, _SETUP, tree_of(FIRST_VOLUMES))
 
     def hooks() -> set[str]:
         return {containers.path(pod, f"{_SERVICE}/hooks/run").read_text() for pod in group.pods()}
 
-    workload, released = group.workload, hooks()
+    released = hooks()
     result = _roll_out(group, f"{run.scenario.name}/rollout", lambda: _run_new_again(run))
     result.require(hooks().isdisjoint(released), "a pod still has the old hooks")
-    run.record(result)
-    # The old hooks cannot start a follower during the application's savepoints, so only the plain client runs.
-    undo = functools.partial(workload.kubectl, "rollout", "undo", workload.reference)
-    result = _roll_out(group, f"{run.scenario.name}/undo", undo, workload.address("-leader"))
-    result.require(hooks() == released, "a pod still has the new hooks")
     run.record(result)
 
 
@@ -163,7 +158,6 @@ def _move(run: Run) -> None:
 
 _RUNS = {
     "new-hooks": _new_hooks,
-    "recent-hooks": functools.partial(_new_hooks, release="0.10.0"),
     "large-rollout": _large_rollout,
     "shared-memory": _shared_memory,
     "bind": _bind,

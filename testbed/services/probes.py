@@ -12,6 +12,7 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from testbed.node.nodes import Worker
+from testbed.releases import LAST_RELEASE
 from testbed.services import containers, nodes, previous
 from testbed.services.packages import WEB
 from testbed.services.results import Result
@@ -79,7 +80,7 @@ def _idle(run: Run, node_programs: dict[str, Sequence[object]], baseline: dict[s
     shares = {kind: (used.pop(kind) - baseline[kind]) / (len(shims) / len(KINDS)) for kind in KINDS}
     for user in USERS:
         closed, opened, before = (_mean(used, kind, user) + shares[kind] for kind in KINDS)
-        note = f"{closed:.1f} millicores, {opened:.1f} if open, {before:.1f} with {previous.VERSION}"
+        note = f"{closed:.1f} millicores, {opened:.1f} if open, {before:.1f} with {LAST_RELEASE}"
         note += f"; the node's part: {', '.join(f'{share:.1f}' for share in shares.values())}"
         result = Result(f"gateway/cost/idle/{user}", note=note)
         result.require(closed <= MAX_COST_FACTOR * opened, note)
@@ -133,7 +134,7 @@ def _compare(
     rounds = [measure() for _ in range(tries)]
     for user in USERS:
         means = {kind: statistics.mean(_mean(each, kind, user) for each in rounds) for kind in KINDS}
-        note = f"{means[OPEN]:.1f} s if open, {means[PREVIOUS]:.1f} s with {previous.VERSION}"
+        note = f"{means[OPEN]:.1f} s if open, {means[PREVIOUS]:.1f} s with {LAST_RELEASE}"
         result = Result(f"gateway/cost/{name}/{user}", means[CLOSED], note=note)
         result.require(means[CLOSED] <= means[OPEN if name == "ready" else PREVIOUS] + slack, note)
         run.record(result)

@@ -13,6 +13,7 @@ import yaml
 
 from testbed.installation.manifests import parse
 from testbed.manual.page import passage
+from testbed.releases import LAST_RELEASE
 from testbed.services import containers, nodes, previous
 from testbed.services.clients import FAILURES
 from testbed.services.packages import GREETER, HTTP_PORT, RELEASE, WEB
@@ -212,8 +213,8 @@ def _ends_at_once(run: Run, name: str, user: str) -> Result:
             pods = [workload.pods()[0] for workload in list(pool.map(Workload.start, workloads))]
             rounds.append(list(pool.map(_delete, workloads, pods)))
     seconds, baseline = map(statistics.mean, zip(*rounds, strict=True))
-    result = Result(name, seconds, note=f"{baseline:.1f} s with {previous.VERSION}, means of {len(rounds)}")
-    result.require(seconds <= baseline + MAX_DELAY_SECONDS, f"{previous.VERSION} took {baseline:.1f} s")
+    result = Result(name, seconds, note=f"{baseline:.1f} s with {LAST_RELEASE}, means of {len(rounds)}")
+    result.require(seconds <= baseline + MAX_DELAY_SECONDS, f"{LAST_RELEASE} took {baseline:.1f} s")
     return result
 
 

@@ -3,6 +3,7 @@
 import functools
 import statistics
 
+from testbed.releases import LAST_RELEASE
 from testbed.services import operations, postgresql, previous, replication
 from testbed.services.clients import redis
 from testbed.services.packages import POSTGRESQL, REDIS
@@ -63,7 +64,7 @@ def _postgresql(run: Run, user: str) -> None:
             pause, baseline = (
                 statistics.median(result.traffic.longest_gap for result in each) for each in (results, references)
             )
-            results[-1].note = f"median gap {pause:.1f} s, and {baseline:.1f} s with {previous.VERSION}"
+            results[-1].note = f"median gap {pause:.1f} s, and {baseline:.1f} s with {LAST_RELEASE}"
             results[-1].require(pause <= baseline + MAX_DELAY_SECONDS, results[-1].note)
             for result in results:
                 run.record(result)

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 
 from testbed.controlplane.client import WaitError
 from testbed.node.cluster import NodeCluster
-from testbed.releases import releases_from
+from testbed.releases import LAST_RELEASE
 from testbed.services import data, nodes
 from testbed.services.clients import FAILURES
 from testbed.services.cuts import agreed_leader, agreement
@@ -23,9 +23,11 @@ from testbed.services.scenario import Batch, Run, Scenario
 from testbed.services.web import requests
 from testbed.services.workload import LEADER, Pod, Workload, until
 
-RELEASES = releases_from("0.2.0-dev1")
-"""The releases from which the upgrade is tested."""
+FIRST_PODS = "d957f710"
+"""This commit has the first format of injected pods, and of leader labels. Nothing rolls back to it."""
 NODE_OPERATIONS = ("node-failure", "held-election")
+_UPGRADES = ("helm-upgrade", "new-pod", "node-failure")
+_OPERATIONS = {FIRST_PODS: _UPGRADES, LAST_RELEASE: (*_UPGRADES, "helm-rollback", "held-election")}
 HOLD_CANDIDATE = "z" * 32
 OBSERVE_SECONDS = 20
 """How long the new controller gets to disturb the workloads."""
@@ -89,7 +91,7 @@ def _holds_election(pod: Pod) -> bool:
 
 
 def _roll_back_while_held(run: Run, name: str, group: Group, roll_back: Callable[[], None]) -> Result:
-    """Roll back while two members are down. The earlier version does not protect the data, so that is not judged."""
+    """Roll back while two members are down."""
     result, node = Result(name, note="time: from the worker's return"), nodes.workers(run.product)[SECOND].name
     (survivor,) = (pod for pod in group.pods() if pod.node == node)
     run.member.together(lambda: None)
@@ -113,7 +115,8 @@ def _scenario(run: Run, release: str) -> None:
     has_workers = isinstance(product.cluster, NodeCluster)
 
     def selected(operation: str) -> bool:
-        return run.options.selects(f"{name}/{operation}") and (has_workers or operation not in NODE_OPERATIONS)
+        is_possible = operation in _OPERATIONS[release] and (has_workers or operation not in NODE_OPERATIONS)
+        return is_possible and run.options.selects(f"{name}/{operation}")
 
     def install_previous() -> int:
         product.install(tree)
@@ -129,7 +132,7 @@ def _scenario(run: Run, release: str) -> None:
         web.container["resources"] = {"requests": {"cpu": "100m"}}
         web.apply()
     # Whichever member leads, the failing worker takes the majority with it. So the leader need not be moved.
-    setup = Setup(REDIS, (FAILING, FAILING, SECOND) if has_workers else (), ready_command=release != RELEASES[0])
+    setup = Setup(REDIS, (FAILING, FAILING, SECOND) if has_workers else (), ready_command=release != FIRST_PODS)
     group = Group.create(run, setup, tree)
     group.fill()
     if web:
@@ -171,10 +174,10 @@ def restored(product: Product) -> Iterator[None]:
 SCENARIOS = [
     Scenario(
         f"upgrade/{release}",
-        [f"upgrade/{release}/{name}" for name in ("helm-upgrade", "new-pod", "helm-rollback", *NODE_OPERATIONS)],
+        [f"upgrade/{release}/{name}" for name in operations],
         functools.partial(_scenario, release=release),
         batch=Batch(release, restored),
         grouped=True,
     )
-    for release in RELEASES
+    for release, operations in _OPERATIONS.items()
 ]

@@ -7,7 +7,7 @@ import pytest
 
 from testbed import ROOT
 from testbed.manual.page import anchors
-from testbed.releases import COMMITS
+from testbed.releases import LAST_COMMIT
 
 PAGES = [*sorted((ROOT / "docs").rglob("*.md")), *sorted(ROOT.glob("*.md")), *sorted(ROOT.glob("testbed/**/*.md"))]
 PAGES += sorted(ROOT.glob("webhook/**/*.md"))
@@ -36,6 +36,5 @@ def test_every_page_can_be_reached_from_the_index() -> None:
 
 
 def test_manual_names_no_release_by_its_commit() -> None:
-    commits = COMMITS.values()
     manual = [ROOT / "README.md", ROOT / "CHANGELOG.md", *(ROOT / "docs").rglob("*.md")]
-    assert [(page.name, commit) for page in manual for commit in commits if commit in page.read_text()] == []
+    assert [page.name for page in manual if LAST_COMMIT in page.read_text()] == []

@@ -16,7 +16,6 @@ from testbed.services.evidence import query_gateway
 from testbed.services.group import Group, Setup
 from testbed.services.installation.readme import readme_deployment
 from testbed.services.packages import HTTP_PORT, PROXIES, REDIS
-from testbed.services.product import tree_of
 from testbed.services.results import Result
 from testbed.services.scenario import LABELS, Run, Scenario
 from testbed.services.workload import REPLICAS, Workload, until
@@ -152,19 +151,16 @@ def _measure_change(group: Group, name: str, change: Callable[[], None]) -> Resu
 
 
 def _move(run: Run, name: str) -> None:
-    product, previous, left_out = run.product, tree_of("0.5.0"), _in_new_namespace(run)
+    product, left_out = run.product, _in_new_namespace(run)
     with reinstalled(run):
-        product.install(previous)
-        revision = product.revision() or 0
-        group = Group.create(run, Setup(REDIS, requests_cpu=True), previous)
+        product.install()
+        group = Group.create(run, Setup(REDIS, requests_cpu=True))
         readme_deployment(left_out).start()
         result = _measure_change(group, f"{name}/to-list", lambda: product.install(None, watching(run.namespace)))
         _require_reported(left_out, result, ("check",), ("doctor",), ("status", "-n", left_out.namespace))
         run.record(result)
         run.record(_fail_over(group, f"{name}/failover-in-list"))
         run.record(_measure_change(group, f"{name}/back-to-all", product.install))
-        product.install(None, watching(run.namespace))
-        run.record(_measure_change(group, f"{name}/back-to-0.5.0", lambda: product.roll_back(revision)))
 
 
 def _locked_out(run: Run, name: str) -> None:

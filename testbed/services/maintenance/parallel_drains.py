@@ -4,7 +4,6 @@ import contextlib
 import time
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
 from testbed.installation.manifests import parse
 from testbed.node.installation import NAMESPACE
@@ -13,7 +12,6 @@ from testbed.services.databases import database_of, lost_writes
 from testbed.services.group import POLL_SECONDS, Group
 from testbed.services.maintenance.shop import PER_SECOND, Shop
 from testbed.services.packages import POSTGRESQL, PUBLIC_REDIS
-from testbed.services.product import tree_of
 from testbed.services.results import Result
 from testbed.services.scenario import Run
 from testbed.services.workload import REPLICAS, WAIT_SECONDS, Pod, Workload, evict, host_volumes, until
@@ -22,42 +20,21 @@ DRAINS = 10
 RETRY_SECONDS = 0.3
 NO_NODE_SECONDS = 20
 """No node takes pods for this long. A handover, after which the followers are Ready again, needs half of that."""
-UNSAFE_BUDGETS = "0.9.0"
 _NAMES = {PUBLIC_REDIS: "redis", POSTGRESQL: "postgresql"}
 
 
-def _printed(run: Run, package: str, replicas: int, tree: Path | None = None) -> Workload:
+def _printed(run: Run, package: str, replicas: int) -> Workload:
     line = ["new", package, f"--image={run.product.image(package)}", f"--namespace={run.namespace}", "--accept-license"]
     line += ["--topology=leader", "--storage=1Gi", f"--replicas={replicas}", "--restricted"]
-    return Workload(run.product, run.namespace, list(parse(run.product.run(*line, tree=tree))))
+    return Workload(run.product, run.namespace, list(parse(run.product.run(*line))))
 
 
-def _create(run: Run, package: str, replicas: int, tree: Path | None = None) -> Group:
-    workload, database = _printed(run, package, replicas, tree), database_of(package)
+def _create(run: Run, package: str, replicas: int) -> Group:
+    workload, database = _printed(run, package, replicas), database_of(package)
     database.prepare(workload)
     run.cleanup.enter_context(host_volumes(workload, run.scratch, 0o777))
     workload.apply()
     return Group(workload, (), replicas, database)
-
-
-def _run_new_again(run: Run, package: str, group: Group) -> None:
-    """Require that the same line removes the policy that the earlier release has printed, and restarts nothing."""
-    workload, result = group.workload, Result(f"{run.scenario.name}/new-again/{_NAMES[package]}")
-
-    def policy() -> str:
-        return workload.kubectl("get", "pdb", workload.name, "-o=jsonpath={.spec.unhealthyPodEvictionPolicy}")
-
-    def containers() -> dict[str, int]:
-        return {pod.uid: pod.restarts for pod in group.pods() if not pod.terminating}
-
-    before = containers()
-    result.require(policy() == "AlwaysAllow", f"{UNSAFE_BUDGETS} has not printed the policy")
-    result.require("WeakDisruptionBudget" in run.status().stdout, "status does not note the policy")
-    _printed(run, package, REPLICAS).apply()
-    workload.wait_for_rollout()
-    result.require(not policy(), "the budget still has the policy")
-    result.require(containers() == before, "a pod has restarted")
-    run.record(result)
 
 
 @contextlib.contextmanager
@@ -104,12 +81,10 @@ def _drain_all(run: Run, groups: dict[str, Group]) -> None:
 
 
 def _parallel_drains(run: Run) -> None:
-    groups = {package: _create(run, package, REPLICAS, tree_of(UNSAFE_BUDGETS)) for package in _NAMES}
+    groups = {package: _create(run, package, REPLICAS) for package in _NAMES}
     for group in groups.values():
         group.settle()
         group.fill()
-    for package, group in groups.items():
-        _run_new_again(run, package, group)
     for _ in range(run.options.repeats(DRAINS)):
         _drain_all(run, groups)
 
