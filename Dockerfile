@@ -1,7 +1,7 @@
 # One image for all roles, such as `habitat-webhook serve` and `habitat-webhook controller`. `make image` builds it.
 #
-# The lock files serve every supported Python. They must list a wheel of each package for the Python of BASE, because
-# nothing is compiled. The packages are installed in BUILD, which needs pip, and its Python at the same path as BASE.
+# BASE needs the Python of .python-version, which `make docs` writes here. Nothing is compiled. The packages are
+# installed in BUILD, which needs pip, and its Python at the same path as BASE.
 # To pin the base, use a digest: make image BASE=python@sha256:…
 #
 # Without a builder, tools/image builds the same image. It reads from this file the `rm` and `find` commands of the first

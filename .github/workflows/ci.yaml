@@ -29,10 +29,13 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
+      - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
+        with:
+          python-version-file: .python-version
       - name: Run the suite as root, which the tests on nodes need
         run: |
           sudo modprobe br_netfilter
-          sudo --preserve-env=HOME,SUITES .ci/run
+          sudo --preserve-env=HOME,SUITES PYTHON="$(.ci/python)" .ci/run
         env:
           SUITES: ${{ matrix.suite }}
       - if: failure()
@@ -56,6 +59,9 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
+      - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
+        with:
+          python-version-file: .python-version
 
       - name: Install fixed versions of Helm and kind
         run: .github/install-tools helm kind
@@ -80,7 +86,7 @@ jobs:
 
       - name: Install the wheel, and run the command line
         run: |
-          pipx install dist/*.whl
+          pipx install --python "$(.ci/python)" dist/*.whl
           habitat-webhook inject deploy/examples/standalone.yaml --diff
 
       - name: Install the chart, and check that a pod is injected

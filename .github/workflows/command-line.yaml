@@ -31,6 +31,6 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
         with:
-          python-version: "3.13"
+          python-version-file: .python-version
       - run: python -m pip install .
       - run: python .github/try_command_line.py

@@ -1,4 +1,4 @@
-# Tries each supported Python, the oldest supported Kubernetes, and each platform of the image.
+# Tries the README's commands, the oldest supported Kubernetes, and each platform of the image.
 name: matrices
 
 on:
@@ -14,13 +14,8 @@ concurrency:
   cancel-in-progress: false
 
 jobs:
-  # The README's commands, as a user who is not root.
-  python:
-    name: Python ${{ matrix.python }}
-    strategy:
-      fail-fast: false
-      matrix:
-        python: ["3.11", "3.12", "3.13", "3.14"] # `make docs` writes these from pyproject.toml
+  # As a user who is not root.
+  readme:
     runs-on: ubuntu-24.04
     timeout-minutes: 40
     permissions:
@@ -31,7 +26,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
         with:
-          python-version: ${{ matrix.python }}
+          python-version-file: .python-version
       # Ubuntu 24.04 restricts user namespaces, and Chromium aborts without them (actions/runner-images#12096).
       - name: Allow the sandbox of Chromium
         run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
@@ -47,7 +42,10 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-      - run: sudo --preserve-env=HOME,SUITES,KUBERNETES .ci/run
+      - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
+        with:
+          python-version-file: .python-version
+      - run: sudo --preserve-env=HOME,SUITES,KUBERNETES PYTHON="$(.ci/python)" .ci/run
         env:
           SUITES: test-cluster
           KUBERNETES: "1.30"

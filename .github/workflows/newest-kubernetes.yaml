@@ -25,6 +25,9 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
+      - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
+        with:
+          python-version-file: .python-version
       - name: Install the programs that the tests need
         run: |
           sudo apt-get update -qq
@@ -34,7 +37,7 @@ jobs:
           command -v containerd || sudo apt-get install -qq -y containerd runc
           sudo modprobe br_netfilter
       - name: Compile Kubernetes, and run the suite as root
-        run: sudo --preserve-env=HOME make "$SUITE" KUBERNETES="$KUBERNETES"
+        run: sudo --preserve-env=HOME make "$SUITE" KUBERNETES="$KUBERNETES" PYTHON="$(.ci/python)"
       - if: failure()
         run: if [ -d build ]; then sudo chown -R "$USER" build; fi
       - name: Keep the logs of a failure

@@ -32,6 +32,9 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
+      - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
+        with:
+          python-version-file: .python-version
       # Ubuntu 24.04 restricts user namespaces, and Chromium aborts without them (actions/runner-images#12096).
       - name: Allow the sandbox of Chromium
         run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0

@@ -28,8 +28,11 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
+      - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
+        with:
+          python-version: "3.14"
       - name: Install habitat-webhook
-        run: pipx install git+https://github.com/habitat-webhook/habitat-webhook@v0.10.0
+        run: pipx install --python python3.14 git+https://github.com/habitat-webhook/habitat-webhook@v0.11.0
       # An error, such as a package that Builder does not have, does not stop the updates of the other packages.
       - name: Update the tags
         id: update

@@ -2,6 +2,7 @@
 
 conda.py install FOLDER DIGEST SUBDIR/FILE …   unpack each package into FOLDER/FILE; DIGEST is its SHA-256
 conda.py lock SUBDIR SPEC …                    print the digest and file of the newest package for each SPEC
+conda.py solve SUBDIR SPEC …                   print the same for the SPECs and their dependencies
 
 Mirrors, proxies, and credentials come from rattler's own configuration (~/.config/rattler/config.toml).
 """
@@ -11,7 +12,7 @@ import hashlib
 import sys
 from pathlib import Path
 
-from rattler import Channel, Config, Gateway
+from rattler import Channel, Config, Gateway, RepoDataRecord, solve
 from rattler.networking.client import Client
 from rattler.package_streaming import download_to_path, extract
 
@@ -41,13 +42,24 @@ async def lock(subdir: str, specs: list[str]) -> None:
         records = [record for source in sources for record in source]
         if not records:
             sys.exit(f"{CHANNEL.name} has no {spec} for {subdir}")
-        newest = max(records, key=lambda record: (record.version, record.build_number))
-        print(f"{newest.sha256.hex()}  {subdir}/{newest.file_name}")
+        _print(max(records, key=lambda record: (record.version, record.build_number)))
+
+
+async def lock_with_dependencies(subdir: str, specs: list[str]) -> None:
+    for record in sorted(
+        await solve([CHANNEL], specs, platforms=[subdir, "noarch"]), key=lambda record: record.file_name
+    ):
+        _print(record)
+
+
+def _print(record: RepoDataRecord) -> None:
+    print(f"{record.sha256.hex()}  {record.subdir}/{record.file_name}")
 
 
 if __name__ == "__main__":
     action, target, *arguments = sys.argv[1:]
     try:
-        asyncio.run(install(Path(target), arguments) if action == "install" else lock(target, arguments))
+        actions = {"lock": lock, "solve": lock_with_dependencies}
+        asyncio.run(install(Path(target), arguments) if action == "install" else actions[action](target, arguments))
     except (OSError, RuntimeError) as error:
         sys.exit(str(error))

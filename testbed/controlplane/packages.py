@@ -105,14 +105,23 @@ def install_programs(programs: Mapping[str, Package], *, stream: TextIO | None =
     return {program: folder / program for program in programs}
 
 
+def query(*arguments: str) -> list[Package]:
+    """Return the packages that conda.py prints for these arguments."""
+    environment = os.environ | {"PYTHONPATH": str(install_tool("py-rattler"))}
+    output = subprocess.check_output([sys.executable, "-P", CONDA, *arguments], env=environment, text=True)
+    return [Package(*line.split()) for line in output.splitlines()]
+
+
+def write_lock(lock: Path, packages: list[Package]) -> None:
+    lines = "".join(f"{package.sha256}  {package.file}\n" for package in packages)
+    lock.write_text(f"# Made by `make lock UPGRADE=1`: packages of the conda channel conda-forge\n{lines}")
+
+
 def main() -> None:
     specs = [f"{name} {release}.*" for release in RELEASES for name in PER_RELEASE]
     specs += [name for name in PROGRAMS if name not in PER_RELEASE]
     specs.append("kubernetes-helm 3.*")
-    environment = os.environ | {"PYTHONPATH": str(install_tool("py-rattler"))}
-    command = [sys.executable, "-P", CONDA, "lock", "linux-64", *specs]
-    lines = subprocess.run(command, env=environment, check=True, stdout=subprocess.PIPE, text=True).stdout
-    LOCK.write_text(f"# Made by `make lock UPGRADE=1`: packages of the conda channel conda-forge\n{lines}")
+    write_lock(LOCK, query("lock", "linux-64", *specs))
 
 
 if __name__ == "__main__":

@@ -41,7 +41,7 @@ def required_version(go_mod: Path) -> Version:
     for line in go_mod.read_text().splitlines():
         if line.startswith("go "):
             return _parse_version(line)
-    raise ProgramError(f"{go_mod} has no `go` line; add one such as `go 1.26.0`")
+    raise ProgramError(f"{go_mod} has no `go` line; add one such as `go 1.27`")
 
 
 def find_toolchain(minimum: Version, *, stream: TextIO | None = None) -> Toolchain:
@@ -77,7 +77,7 @@ def _version_of(go: Path) -> Version | None:
 def _parse_version(text: str) -> Version:
     match = _VERSION.search(text)
     if match is None:
-        raise ProgramError(f"{text.strip()!r} holds no version such as 1.26.8")
+        raise ProgramError(f"{text.strip()!r} holds no version such as 1.27.5")
     return int(match[1]), int(match[2]), int(match[3] or 0)
 
 

@@ -18,19 +18,17 @@ PATH = "/usr/local/bin:/usr/sbin:/usr/bin"
 _CA_BUNDLE = "etc/pip-ca.pem"
 
 
-def bootstrap(root: Path, mirror: str, python: Path | None) -> None:
+def bootstrap(root: Path, mirror: str, python: Path) -> None:
     """Create the files of the base image in `root`. Raises CalledProcessError.
 
-    `python` is the prefix of a relocatable Python, which becomes /usr/local. By default, the image gets Debian's.
+    `python` is the prefix of a relocatable Python, which becomes /usr/local.
     """
-    packages = "netbase" if python else "netbase,python3-venv"
     # With its own mount namespace, an interrupted debootstrap leaves no /proc mounted in `root`.
-    command = ["unshare", "--mount", "debootstrap", "--variant=minbase", f"--include={packages}", RELEASE]
+    command = ["unshare", "--mount", "debootstrap", "--variant=minbase", "--include=netbase", RELEASE]
     subprocess.run([*command, root, mirror], check=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     shutil.rmtree(root / "var/cache/apt/archives")
-    if python:
-        shutil.rmtree(root / "usr/local")
-        shutil.copytree(python, root / "usr/local", symlinks=True, ignore=shutil.ignore_patterns("site-packages"))
+    shutil.rmtree(root / "usr/local")
+    shutil.copytree(python.resolve(), root / "usr/local", symlinks=True, ignore=shutil.ignore_patterns("site-packages"))
     _configure_pip(root)
 
 

@@ -32,7 +32,8 @@ def main() -> int:
         "--python",
         type=Path,
         metavar="PREFIX",
-        help="a directory with a relocatable Python, such as a conda environment (default: Debian's Python)",
+        default=Path(sys.base_prefix),
+        help="a directory that has only a relocatable Python, such as one from conda or uv (default: this Python)",
     )
     arguments = parser.parse_args()
     try:
@@ -53,14 +54,14 @@ def main() -> int:
     return 0
 
 
-def _check_requirements(python: Path | None) -> None:
+def _check_requirements(python: Path) -> None:
     """Raise ImageBuildError if the test cannot run."""
     if os.geteuid() != 0:
         raise ImageBuildError("debootstrap needs root; run this command as root")
     if missing := [program for program in _PROGRAMS if not shutil.which(program)]:
         raise ImageBuildError(f"cannot find {' and '.join(missing)}; run: apt-get install {' '.join(missing)}")
-    if python and not (python / "bin/python3").exists():
-        raise ImageBuildError(f"{python} has no bin/python3; name the directory in which Python is installed")
+    if python == Path("/usr") or not (python / "bin/python3").exists():
+        raise ImageBuildError(f"{python} is not the directory of a relocatable Python; name one with --python")
     if reason := unmet_requirement():
         raise ImageBuildError(f"a container cannot be started here: {reason}")
 

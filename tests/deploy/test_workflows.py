@@ -22,7 +22,7 @@ def steps(workflow: str) -> list[dict[str, Any]]:
 
 def test_ci_installs_and_runs_what_a_release_publishes() -> None:
     scripts = "".join(step.get("run", "") for step in steps("ci"))
-    commands = ("make image\n", "docker run ", "-m tools.release ", "pipx install dist/*.whl\n", "helm install ")
+    commands = ("make image\n", "docker run ", "-m tools.release ", "pipx install ", "helm install ")
     assert [scripts.index(command) for command in commands] == sorted(map(scripts.index, commands))
     assert "habitat-webhook check --wait" in scripts.partition("helm install ")[2]
 

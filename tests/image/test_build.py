@@ -15,7 +15,7 @@ from testbed.image.product import REVISION, VERSION
 from testbed.servers.registry import docker_registry as run_registry
 from tools.image import dockerfile
 from tools.image.base import PLATFORMS, ImageBuildError, Platform, host_platform, read_image
-from tools.image.build import DOCKERFILE, run_smoke_tests
+from tools.image.build import DOCKERFILE, build_image, run_smoke_tests
 from tools.image.interpreter import Interpreter
 from tools.image.sources import open_source
 from webhook.packages.images.oci.image import Image
@@ -60,6 +60,13 @@ def test_build_gives_the_same_image_at_another_time_and_path(image: Image, writt
 def test_build_refuses_a_base_without_python(image: Image, tmp_path: Path) -> None:
     with pytest.raises(ImageBuildError, match="the base image has no python3 on its PATH"):
         Interpreter(replace(image, layers=[]), host_platform(), tmp_path)
+
+
+def test_build_refuses_a_base_with_another_python(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    base = open_source(str(write_base_image(tmp_path / "base.tar")))
+    monkeypatch.setattr("sysconfig.get_python_version", lambda: "3.99")
+    with pytest.raises(ImageBuildError, match=r"the base image has Python 3\.\d+; choose a BASE with Python 3\.99"):
+        build_image(base, host_platform(), tmp_path, version="1", revision="")
 
 
 @pytest.mark.parametrize("platform", PLATFORMS, ids=str)

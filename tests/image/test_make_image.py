@@ -47,13 +47,15 @@ def make_image(programs: Path, **variables: str) -> subprocess.CompletedProcess[
 
 @pytest.fixture
 def python(programs: Path, tmp_path: Path) -> dict[str, str]:
-    """Variables for a Python and an environment that print how they are called."""
+    """Variables for a Python and an environment that print how they are called. `search` answers .ci/python."""
+    (tmp_path / "search").write_text(f'#!/bin/sh\necho "{tmp_path}/python"\n')
+    (tmp_path / "search").chmod(0o755)
     for name in ("python", "made-run/bin/python"):
         program = tmp_path / name
         program.parent.mkdir(parents=True, exist_ok=True)
         program.write_text(f'#!/bin/sh\necho "{program.parent.name}:$(printf " <%s>" "$@")"\n')
         program.chmod(0o755)
-    return {"PYTHON": str(tmp_path / "python"), "VENV": str(tmp_path / "made")}
+    return {"PYTHON": str(tmp_path / "search"), "VENV": str(tmp_path / "made")}
 
 
 def test_image_is_built_without_a_builder_where_none_works(programs: Path, python: dict[str, str]) -> None:

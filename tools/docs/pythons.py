@@ -1,24 +1,26 @@
-"""Write the versions of Python from the classifiers of pyproject.toml into each file that names them."""
+"""Write the version in .python-version into each file that cannot read it from there."""
 
-import json
 import re
 from pathlib import Path
 
-_CLASSIFIER = re.compile(r'"Programming Language :: Python :: (3\.\d+)"')
-_PAGES = ("README.md", "CONTRIBUTING.md", "docs/install.md", "docs/quick-start.md")
+_FILES = (
+    "pyproject.toml",
+    "Dockerfile",
+    "README.md",
+    "CONTRIBUTING.md",
+    "deploy/workflows/follow-a-channel.yaml",
+    "docs/install.md",
+    "docs/quick-start.md",
+)
+_VERSION = re.compile(r"""([Pp]ython(?:|:| | :: | = ">=|-version: "))3\.\d+""")
 
 
 def expected_texts(root: Path) -> dict[Path, str]:
-    """Return the text that each file should have. Raises ValueError for a file that no longer names the versions."""
-    versions = _CLASSIFIER.findall((root / "pyproject.toml").read_text())
-    oldest, newest = versions[0], versions[-1]
-    replacements = dict.fromkeys(_PAGES, (r"(?<=Python )3\.\d+ to 3\.\d+", f"{oldest} to {newest}")) | {
-        "pyproject.toml": (r'(?<=requires-python = ">=)[\d.]+', oldest),
-        ".github/workflows/matrices.yaml": (r"(?<= python: )\[.*\]", json.dumps(versions)),
-    }
+    """Return the text that each file should have. Raises ValueError for a file that no longer names the version."""
+    version = (root / ".python-version").read_text().strip()
     texts = {}
-    for name, (pattern, replacement) in replacements.items():
-        texts[root / name], count = re.subn(pattern, replacement, (root / name).read_text())
+    for name in _FILES:
+        texts[root / name], count = _VERSION.subn(rf"\g<1>{version}", (root / name).read_text())
         if not count:
-            raise ValueError(f"{name} has no match for {pattern}: restore it, or change tools/docs/pythons.py")
+            raise ValueError(f"{name} names no version of Python: restore it, or change tools/docs/pythons.py")
     return texts

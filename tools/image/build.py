@@ -1,5 +1,6 @@
 """Build the image that the Dockerfile describes, without running a container."""
 
+import sysconfig
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -30,6 +31,8 @@ def build_image(
     host = host_platform()
     base = read_image(source, platform, folder)
     python = Interpreter(base if platform == host else read_image(source, host, folder), host, folder / "root")
+    if python.version != (required := sysconfig.get_python_version()):
+        raise ImageBuildError(f"the base image has Python {python.version}; choose a BASE with Python {required}")
     app = assemble_application(tree, build_stage, python, platform, revision, folder)
     if platform == host:
         run_smoke_tests(final_stage.all("RUN"), python, app)

@@ -1,6 +1,7 @@
 """Write the notes of a release from CHANGELOG.md, as GitHub shows them."""
 
 import re
+import sysconfig
 from dataclasses import dataclass
 
 from webhook.common.runtime.links import make_links_absolute
@@ -20,7 +21,7 @@ install.
 Install the command line with [pipx](https://pipx.pypa.io/):
 
 ```console
-$ pipx install {source}/releases/download/v{version}/{wheel}
+$ pipx install --python python{python} {source}/releases/download/v{version}/{wheel}
 ```
 
 It can install this release without Helm, too: see `habitat-webhook install --help`.
@@ -64,6 +65,7 @@ def release_notes(release: Release, changes: str) -> str:
         version=release.version,
         image=release.image,
         wheel=release.wheel,
+        python=sysconfig.get_python_version(),
         source=release.source,
         registry=release.registry,
         changes=changes,
