@@ -149,12 +149,11 @@ install-yaml: venv ## regenerate install.yaml, the manifests of `install`, the p
 	@$(BIN)/python -m testbed.installation.chart
 	@$(BIN)/python -m testbed.installation.permissions_page
 
-compatibility: venv ## check that everything the recorded releases offer still works (part of test and test-cluster)
-	@$(TESTS) tests/compatibility $(PYTEST)
+compatibility: venv ## check the last release's manual, and the samples of stored data (part of test and test-cluster)
+	@$(TESTS) tests/compatibility tests/stored $(PYTEST)
 
-record-release: venv ## record what a release offers (RELEASE=NAME; without it, record the known releases again)
-	@$(BIN)/python -m testbed.compatibility $(RELEASE)
-	@$(MAKE) install-yaml
+record-release: venv ## record what the manual of the release in testbed/releases.py shows
+	@$(BIN)/python -m testbed.compatibility
 
 docs-check: venv
 	@echo "  deploy/chart/README.md is current"

@@ -1,14 +1,15 @@
-"""Record what a release offers its users, so that tests/compatibility can check that it still works.
+"""Record what the manual of the last release shows, so that tests/compatibility can check that it still works.
 
-Names and defaults: `facts` describes a source tree as a set of sentences. For the command line and the library, it runs
-`probe` with that tree on the path, and with the commands and servers of `scenarios`.
+- `facts` describes names and defaults as a set of sentences. For the command line, it runs `probe` with a source tree
+  on the path, and with the commands and servers of `scenarios`.
+- `documented` collects the manual's commands, Helm values, and example files. `behavior` runs them with any source
+  tree, through `driver`, in each of the `situations`. `results` describes the images and manifests that come out.
+- `empty_namespace` has what `new` prints for each plan and shape.
+- `sample_pods` and `workloads` make a release's samples for tests/stored.
 
-Behavior: `documented` collects the commands, Helm values, and example files of a release. `behavior` runs them with any
-source tree, through `driver`, in each of the `situations`. `results` describes the images and manifests that come out.
-
-Users' own setups: `setups` tries `sample_pods`, broken rings, patched flags and broken settings of `hab`. `warnings`
-finds the warnings that users' policy tests depend on. `workloads` has the manifests that `new` has printed.
-
-`make record-release` runs `__main__`, which stores the results in tests/compatibility/releases. `pruning` then removes
-what an earlier record already has.
+`make record-release` runs `__main__`, which replaces the record.
 """
+
+from testbed import ROOT
+
+RECORD = ROOT / "tests" / "compatibility" / "record"

@@ -1,68 +1,40 @@
-"""`python -m testbed.compatibility RELEASE…`: record what releases offer, for `make record-release`."""
+"""`python -m testbed.compatibility`: record the release that testbed/releases.py names, for `make record-release`."""
 
-import argparse
 import json
-import subprocess
-import tempfile
+import lzma
 from pathlib import Path
 
 from testbed import ROOT
-from testbed.compatibility import empty_namespace
+from testbed.compatibility import RECORD, empty_namespace
 from testbed.compatibility.behavior import runner_for
-from testbed.compatibility.facts import FACTS_FILE, RELEASES, VALUES_FILE, chart_values, collect_facts
-from testbed.compatibility.pruning import prune
-from testbed.compatibility.setups import try_setups, write_pods
-from testbed.compatibility.workloads import printed_workloads, write_workloads
-from testbed.controlplane.client import Cluster
+from testbed.compatibility.documented import manual_text
+from testbed.compatibility.facts import FACTS, VALUES, chart_values, collect_facts, shown_in
+from testbed.compatibility.sample_pods import injected_pods
+from testbed.compatibility.workloads import printed_workloads
 from testbed.controlplane.cluster import ControlPlane
-from testbed.releases import commit_of, with_release_names
+from testbed.releases import LAST_RELEASE
+from testbed.services.product import tree_of
 
 
-def record(release: str, cluster: Cluster) -> Path:
-    """Record the facts, behavior, pods, workloads, and Helm values of a release, and return their folder."""
-    folder = RELEASES / release
-    with tempfile.TemporaryDirectory() as directory:
-        archive = subprocess.run(
-            ["git", "-C", ROOT, "archive", commit_of(release)], capture_output=True, check=True
-        ).stdout
-        subprocess.run(["tar", "-x", "-C", directory], input=archive, check=True)
-        tree = Path(directory)
-        facts, values = collect_facts(tree), chart_values(tree)
-        setup_facts, pods = try_setups(tree)
-        with runner_for(tree, cluster) as runner:
-            behavior = runner.record()
-        folder.mkdir(exist_ok=True)
-        write_workloads(printed_workloads(tree), folder)
-        empty_namespace.write(empty_namespace.printed(tree), folder)
-    behavior.write(folder)
-    write_pods(pods, folder)
-    (folder / FACTS_FILE).write_text("".join(f"{fact}\n" for fact in sorted(facts | setup_facts)))
-    (folder / VALUES_FILE).write_text(json.dumps(values, indent=1) + "\n")
-    return folder
+def record(tree: Path) -> None:
+    RECORD.mkdir(exist_ok=True)
+    FACTS.write_text("".join(f"{fact}\n" for fact in sorted(shown_in(manual_text(tree), collect_facts(tree)))))
+    VALUES.write_text(json.dumps(chart_values(tree), indent=1) + "\n")
+    empty_namespace.write(empty_namespace.printed(tree))
+    with ControlPlane() as cluster, runner_for(tree, cluster) as runner:
+        runner.record().write()
 
 
-def _commit_time(release: str) -> int:
-    command = ["git", "-C", ROOT, "log", "-1", "--format=%ct", commit_of(release)]
-    return int(subprocess.run(command, capture_output=True, check=True).stdout)
-
-
-def main() -> None:
-    parser = argparse.ArgumentParser(prog="python -m testbed.compatibility", description=__doc__)
-    parser.add_argument(
-        "releases",
-        nargs="*",
-        type=with_release_names,
-        metavar="RELEASE",
-        help="a name in testbed/releases.py, a commit, or a tag; default: all recorded ones",
-    )
-    releases = parser.parse_args().releases or sorted(folder.name for folder in RELEASES.iterdir())
-    with ControlPlane() as cluster:
-        for release in releases:
-            print(f"wrote {record(release, cluster).relative_to(ROOT)}")
-    # The oldest release keeps what several have in common, so that a new record only adds lines.
-    for release in sorted(releases, key=_commit_time, reverse=True):
-        prune(RELEASES / release)
+def add_samples(tree: Path) -> None:
+    """Add the release's pods and workloads to the samples of stored data. An existing sample never changes."""
+    for folder, make in (("pods", injected_pods), ("workloads", printed_workloads)):
+        sample = ROOT / "tests" / "stored" / "samples" / folder / f"{LAST_RELEASE}.json.xz"
+        if not sample.exists():
+            sample.write_bytes(lzma.compress(json.dumps(make(tree)).encode()))
 
 
 if __name__ == "__main__":
-    main()
+    released = tree_of(LAST_RELEASE)
+    record(released)
+    add_samples(released)
+    print(f"recorded {LAST_RELEASE} in {RECORD.relative_to(ROOT)}")

@@ -1,6 +1,6 @@
 """Run the documented commands and Helm values of a release with a source tree, and compare the results.
 
-The records hold everything that a comparison needs, so it works without the commits of the releases.
+The record holds everything that a comparison needs, so it works without the release's commit.
 """
 
 import json
@@ -18,6 +18,7 @@ from typing import Any
 
 import yaml
 
+from testbed.compatibility import RECORD
 from testbed.compatibility.documented import documented_commands, documented_values, example_files
 from testbed.compatibility.results import ACCEPTED, VALIDITY, ManifestChecker, Result, describe_archive, describe_pushed
 from testbed.compatibility.situations import Run, Situation, Surroundings, situations_of, surroundings
@@ -27,7 +28,7 @@ from testbed.installation.chart import NAMESPACE, RELEASE, run_helm
 EXIT_CODE = "the exit code"
 
 _DRIVER = Path(__file__).with_name("driver.py")
-_RESULTS, _INPUTS = "behavior.yaml", "inputs.json.xz"
+_RESULTS, _INPUTS = RECORD / "behavior.yaml", RECORD / "inputs.json.xz"
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,17 +58,17 @@ class Record:
     """The content of the registry before each repeated run, by the name of that case."""
 
     results: dict[str, Result] = field(default_factory=dict)
-    """The result of each case that worked. A failure promises nothing, and `pruning` removes repetitions."""
+    """The result of each case that worked. A failure promises nothing."""
 
-    def write(self, folder: Path) -> None:
+    def write(self) -> None:
         inputs = {name: value for name, value in asdict(self).items() if name != "results"}
-        (folder / _INPUTS).write_bytes(lzma.compress(json.dumps(inputs).encode()))
-        (folder / _RESULTS).write_text(yaml.safe_dump(self.results, sort_keys=False, width=1000))
+        _INPUTS.write_bytes(lzma.compress(json.dumps(inputs).encode()))
+        _RESULTS.write_text(yaml.safe_dump(self.results, sort_keys=False, width=1000))
 
     @classmethod
-    def read(cls, folder: Path) -> Record:
-        inputs = json.loads(lzma.decompress((folder / _INPUTS).read_bytes()))
-        return cls(**inputs, results=yaml.load((folder / _RESULTS).read_text(), yaml.CSafeLoader))
+    def read(cls) -> Record:
+        inputs = json.loads(lzma.decompress(_INPUTS.read_bytes()))
+        return cls(**inputs, results=yaml.load(_RESULTS.read_text(), yaml.CSafeLoader))
 
     def runs(self) -> Iterator[tuple[str, list[str], Situation]]:
         """Yield the name, the arguments, and the situation of each case of a command."""
@@ -84,14 +85,6 @@ class Record:
     def renders(self) -> Iterator[tuple[str, Mapping[str, Any]]]:
         """Yield the name and the values of each case of the chart."""
         return ((f"the chart with {origin}", values) for origin, values in self.values.items())
-
-    def inputs(self) -> Iterator[tuple[str, str]]:
-        """Yield the name of each case that has a result, and a text that identifies everything it depends on."""
-        inputs = {name: json.dumps(values, sort_keys=True) for name, values in self.renders()}
-        for name, arguments, _ in self.runs():
-            examples = {} if arguments[0] in ("image", "new") else self.examples
-            inputs[name] = json.dumps([name, self.pushed.get(name, {}), examples])
-        return ((name, text) for name, text in inputs.items() if name in self.results)
 
 
 @dataclass(frozen=True, slots=True)
@@ -115,8 +108,6 @@ class Runner:
         self._tree, self._driver, self._surroundings, self._checker = tree, driver, around, checker
         self._chart = tree / "deploy" / "chart"
         self._version = yaml.safe_load((self._chart / "Chart.yaml").read_text())["appVersion"]
-        self._outcomes: dict[str, Outcome] = {}
-        """Releases have most of their cases in common, so outcomes are cached by their inputs."""
 
     def record(self) -> Record:
         """Return the record of this tree."""
@@ -136,16 +127,13 @@ class Runner:
 
     def differences(self, record: Record) -> Iterator[Difference]:
         """Yield the recorded results that this tree does not reproduce. Additional results do not count."""
-        inputs = dict(record.inputs())
         for name, values in record.renders():
             if name in record.results:
                 yield from _compare(name, record.results[name], self._render(values))
         for name, arguments, situation in record.runs():
             if name in record.results:
-                key, pushed = inputs[name], record.pushed.get(name, {})
-                if key not in self._outcomes:
-                    self._outcomes[key] = self._run(arguments, situation, record.examples, pushed)
-                yield from _compare(name, record.results[name], self._outcomes[key])
+                outcome = self._run(arguments, situation, record.examples, record.pushed.get(name, {}))
+                yield from _compare(name, record.results[name], outcome)
 
     def _run(
         self, arguments: list[str], situation: Situation, examples: Mapping[str, str], pushed: Mapping[str, Any]
@@ -164,14 +152,11 @@ class Runner:
         return Outcome(result, messages)
 
     def _render(self, values: Mapping[str, Any]) -> Outcome:
-        key = json.dumps(values, sort_keys=True)
-        if key not in self._outcomes:
-            file = self._surroundings.directory / "values.json"
-            file.write_text(key)
-            helm = run_helm("template", RELEASE, str(self._chart), f"--namespace={NAMESPACE}", f"--values={file}")
-            result = {EXIT_CODE: str(helm.returncode), **self._checker.describe(helm.stdout, self._version)}
-            self._outcomes[key] = Outcome(result, helm.stderr)
-        return self._outcomes[key]
+        file = self._surroundings.directory / "values.json"
+        file.write_text(json.dumps(values))
+        helm = run_helm("template", RELEASE, str(self._chart), f"--namespace={NAMESPACE}", f"--values={file}")
+        result = {EXIT_CODE: str(helm.returncode), **self._checker.describe(helm.stdout, self._version)}
+        return Outcome(result, helm.stderr)
 
 
 def _compare(name: str, recorded: Result, outcome: Outcome) -> Iterator[Difference]:

@@ -23,10 +23,7 @@ def documented_commands(tree: Path) -> list[str]:
 
 
 def documented_values(tree: Path) -> dict[str, dict[str, Any]]:
-    """Return sets of Helm values, by a description of where they come from.
-
-    Besides those of the manual and of the chart's tests, there are the lowest limits that suit the default requests.
-    """
+    """Return sets of Helm values, by a description of where they come from."""
     defaults = chart_values(tree)
     values: dict[str, dict[str, Any]] = {"the defaults": {}}
     for page in _pages(tree):
@@ -35,14 +32,11 @@ def documented_values(tree: Path) -> dict[str, dict[str, Any]]:
             with contextlib.suppress(yaml.YAMLError):
                 if isinstance(parsed := yaml.safe_load(block), dict) and parsed.keys() <= defaults.keys():
                     values[f"{page.relative_to(tree)}, YAML block {number}"] = earlier = _merge(earlier, parsed)
-    for file in sorted((tree / "tests" / "deploy" / "renders").glob("*.values.yaml")):
-        values[file.name] = yaml.safe_load(file.read_text())
-    every_role = values.get("image-builder.values.yaml", {})
-    for role, settings in defaults.items():
-        if isinstance(settings, Mapping) and "resources" in settings:
-            limits = {"resources": {"limits": settings["resources"]["requests"]}}
-            values[f"the lowest {role}.resources.limits"] = _merge(every_role, {role: limits})
     return values
+
+
+def manual_text(tree: Path) -> str:
+    return "\n".join(page.read_text() for page in _pages(tree))
 
 
 def example_files(tree: Path) -> dict[str, str]:

@@ -1,6 +1,6 @@
 """Run commands of the `webhook` package on the path, without starting Python for each.
 
-This script also runs against old releases, so it uses nothing but their command line. Each line of its standard input
+This script also runs against the last release, so it uses nothing but its command line. Each line of its standard input
 is a JSON object that describes a run, and each line of its standard output has the result.
 """
 

@@ -15,20 +15,20 @@ from typing import Any
 
 import yaml
 
-from testbed import ROOT
+from testbed.compatibility import RECORD
 from testbed.compatibility.scenarios import INPUTS, running_scenarios
 
-RELEASES = ROOT / "tests" / "compatibility" / "releases"
-FACTS_FILE, VALUES_FILE = "facts.txt", "values.json"
+FACTS, VALUES = RECORD / "facts.txt", RECORD / "values.json"
 
 _PROBE = Path(__file__).with_name("probe.py")
 
+_CODE_PAGES = [f"docs/reference/{name}.md" for name in ("check", "doctor", "findings", "warnings")]
 _METRIC = re.compile(r"^\| `(habitat_webhook_\w+)` \| (counter|gauge|histogram) \|(.*)", re.MULTILINE)
 _TARGET = re.compile(r"^([a-z-]+):", re.MULTILINE)
 _LABEL = re.compile(r"\*\*(\w+)\*\*")
-_EVENT = re.compile(
-    r'"(?:Normal|Warning)",\s*"(?!Warning")([A-Z]\w+)"|^\w*(?:REASON|REFUSED) = "([A-Z]\w+)"$', re.MULTILINE
-)
+_CODE = re.compile(r'^\| <a id="[\w-]+"></a>`([\w-]+)`', re.MULTILINE)
+_NAME = re.compile(r"^make target ([\w-]+)|^run .*: JSON .*\.([\w-]+)")
+"""Only these facts can be about a name that the manual lacks. Its reference has all the others."""
 
 
 def collect_facts(tree: Path) -> set[str]:
@@ -39,18 +39,15 @@ def collect_facts(tree: Path) -> set[str]:
         *(f"chart value {path}: exists" for path in _value_paths(chart_values(tree))),
         *(f"policy key {path}: exists" for path in _schema_paths(_load_json(tree / "deploy" / "policy.schema.json"))),
         *(f"make target {name}: exists" for name in _TARGET.findall((tree / "Makefile").read_text())),
-        *(f"Event reason {''.join(match)}: exists" for match in _EVENT.findall(_python_source(tree))),
+        *(f"code {code}: exists" for page in _CODE_PAGES for code in _CODE.findall((tree / page).read_text())),
     }
 
 
-def recorded_lines(file: str, folders: Iterable[Path]) -> set[str]:
-    """Return the lines that a file has in any of these folders of releases."""
-    return {line for folder in folders for line in (folder / file).read_text().splitlines()}
-
-
-def possible_event_reasons(tree: Path) -> set[str]:
-    """Return a fact for every string that could be a reason, so that moving one into a constant is not a removal."""
-    return {f"Event reason {word}: exists" for word in re.findall(r'"([A-Z]\w+)"', _python_source(tree))}
+def shown_in(manual: str, facts: Iterable[str]) -> set[str]:
+    """Return the facts without those about make targets and JSON fields that the manual does not name."""
+    code = " ".join(re.findall(r"```.*?```|`[^`]+`", manual, re.DOTALL))
+    words = set(re.findall(r"[\w-]+", code))
+    return {fact for fact in facts if not (name := _NAME.match(fact)) or name[name.lastindex] in words}
 
 
 def chart_values(tree: Path) -> dict[str, Any]:
@@ -61,12 +58,8 @@ def _load_json(file: Path) -> Any:
     return json.loads(file.read_text())
 
 
-def _python_source(tree: Path) -> str:
-    return "\n".join(file.read_text() for file in sorted((tree / "webhook").rglob("*.py")))
-
-
 def _run_probe(tree: Path) -> list[str]:
-    """Return the facts of the tree's command line and library, from a process that imports that tree."""
+    """Return the facts of the tree's command line, from a process that imports that tree."""
     with tempfile.TemporaryDirectory() as directory, running_scenarios(Path(directory)) as (arguments, variables):
         environment = {"PATH": os.environ["PATH"], "HOME": directory, "PYTHONPATH": str(tree), **variables}
         probe = subprocess.run(
@@ -82,12 +75,10 @@ def _run_probe(tree: Path) -> list[str]:
 
 
 def _metric_facts(page: str) -> Iterator[str]:
-    """Read the metrics from their generated page. In early releases, the labels have a column of their own."""
+    """Read the metrics from their generated page."""
     for name, kind, remaining_cells in _METRIC.findall(page):
         yield f"metric {name}: is a {kind}"
-        cells = re.split(r"(?<!\\)\|", remaining_cells)[:-1]
-        labels = re.findall(r"`(\w+)`", cells[0]) if len(cells) > 1 else _LABEL.findall(remaining_cells)
-        yield from (f"metric {name}: has the label {label}" for label in labels)
+        yield from (f"metric {name}: has the label {label}" for label in _LABEL.findall(remaining_cells))
 
 
 def _value_paths(values: Mapping[str, Any], prefix: str = "") -> Iterator[str]:

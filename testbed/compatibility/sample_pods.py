@@ -1,8 +1,13 @@
-"""Pods with the settings of their own that users have. Add pods, but do not change one: releases record their names."""
+"""Inject pods that have the settings of their own that users have, as samples of stored data."""
 
+import json
+import tempfile
 from collections.abc import Iterator, Mapping
+from pathlib import Path
 from typing import Any
 
+from testbed.compatibility.behavior import running_driver
+from testbed.compatibility.situations import Run
 from webhook.inject.annotations.flags import FLAGS, Arity
 from webhook.inject.annotations.options import FLAG_OPTIONS
 
@@ -16,7 +21,17 @@ _ARGUMENTS = {"--key": _TLS, "--certs": _TLS, "--sys-ip-address": ["--sys-ip-add
 """The arguments for the flags that the Supervisor does not accept alone, or with a number."""
 
 
-def sample_pods() -> Iterator[tuple[str, Pod]]:
+def injected_pods(tree: Path) -> dict[str, Pod]:
+    """Return the sample pods that a source tree accepts, as it injects them."""
+    with running_driver(tree) as driver, tempfile.TemporaryDirectory() as home:
+        runs = {
+            name: driver.send(Run(["inject", "-f", "-", "-o", "json"], home, {"HOME": home}, json.dumps(pod)))
+            for name, pod in _sample_pods()
+        }
+    return {name: json.loads(output) for name, (exit_code, output, _) in runs.items() if exit_code == 0}
+
+
+def _sample_pods() -> Iterator[tuple[str, Pod]]:
     """Yield the description of each pod, and the pod."""
     for topology in ("standalone", "leader"):
         annotations = {"habitat.sh/topology": topology}

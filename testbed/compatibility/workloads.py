@@ -1,7 +1,5 @@
-"""Record the manifests that a release's `new` prints, so that today's `new` can run against them."""
+"""Collect the manifests that a release's `new` prints, so that today's `new` can run against them."""
 
-import json
-import lzma
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -25,7 +23,6 @@ _PACKAGES = {
     "core/redis/4.0.14": (6379, 'protected-mode = "yes"\nrequirepass = ""\nappendonly = "no"\ntimeout = 0'),
     "core/postgresql13/13.18": (5432, 'max_connections = 100\n[superuser]\npassword = "admin"'),
 }
-_FILE = "workloads.json.xz"
 
 
 @contextmanager
@@ -39,20 +36,11 @@ def builder_for_lines() -> Iterator[FakeBuilder]:
 
 
 def printed_workloads(tree: Path) -> dict[str, str]:
-    """Return the output of each line that a source tree supports."""
+    """Return the output of each line with a source tree."""
     with builder_for_lines() as builder, running_driver(tree) as driver, tempfile.TemporaryDirectory() as home:
         variables = {"HOME": home, "HAB_BLDR_URL": builder.url}
         runs = {
             name: driver.send(Run(["new", *line, "--offline"], home, variables, "")) for name, line in LINES.items()
         }
-    return {name: output for name, (exit_code, output, _) in runs.items() if exit_code == 0}
-
-
-def write_workloads(manifests: dict[str, str], folder: Path) -> None:
-    """Record manifests in the folder of their release."""
-    (folder / _FILE).write_bytes(lzma.compress(json.dumps(manifests).encode()))
-
-
-def read_workloads(folder: Path) -> dict[str, str]:
-    """Return the manifests of a release, by the name of their workload."""
-    return json.loads(lzma.decompress((folder / _FILE).read_bytes()))
+    assert not any(exit_code for exit_code, *_ in runs.values()), runs
+    return {name: output for name, (_, output, _) in runs.items()}

@@ -1,1 +1,1 @@
-"""Check that the current code still offers everything that the recorded releases did. See CONTRIBUTING.md."""
+"""Check that a program which follows the manual of the last release keeps working. See CONTRIBUTING.md."""

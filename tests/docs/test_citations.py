@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from testbed.compatibility.facts import RELEASES
+from testbed.compatibility import RECORD
 from testbed.manual.page import DOCS, anchors
 
 ROOT = DOCS.parent
@@ -14,7 +14,7 @@ SOURCES = sorted(
     for folder in ("webhook", "certs", "bench", "deploy", "testbed", "tests", "tools")
     for file in (ROOT / folder).rglob("*")
     if file.suffix in (".py", ".yaml", ".sh", ".txt", ".toml") and file.is_file()
-    if RELEASES not in file.parents  # These records cite the manual of their own release.
+    if RECORD not in file.parents  # The record cites the manual of its own release.
 )
 CITED = {(page, anchor): file for file in SOURCES for page, anchor in _CITED.findall(file.read_text())}
 

@@ -7,7 +7,7 @@ from typing import Any
 
 from tools.image import dockerfile
 from tools.image.application import assemble_application, write_layer
-from tools.image.base import ImageSource, Platform, environment_of, host_platform, read_image
+from tools.image.base import ImageBuildError, ImageSource, Platform, environment_of, host_platform, read_image
 from tools.image.dockerfile import Instruction
 from tools.image.interpreter import Interpreter
 from tools.image.settings import Settings
