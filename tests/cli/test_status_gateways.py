@@ -6,7 +6,6 @@ import pytest
 
 from testbed.servers.apiserver import FakeApiServer
 from tests.cli.test_status_services import PORT, findings, pods, report, ring_service
-from webhook.rings.observation.client import ProbeError
 from webhook.rings.reporting.health import NameSample, RingHealth
 from webhook.rings.reporting.service_state import GroupSummary
 
@@ -87,13 +86,8 @@ def test_service_that_can_never_get_its_leader_is_an_error(annotations, health, 
     assert errors == ([("error", True)] if reason else [])
 
 
-@pytest.mark.parametrize(
-    "health",
-    [RingHealth(refused_token=FIRST_POD), RingHealth(unreachable={ProbeError.TOKEN: FIRST_POD})],
-    ids=["this controller", "an earlier one"],
-)
-def test_gateway_that_refuses_the_managed_token_is_an_error(health, api):
-    [finding] = report(api, None, health, pods=pods(**MANAGED))["findings"]
+def test_gateway_that_refuses_the_managed_token_is_an_error(api):
+    [finding] = report(api, None, RingHealth(refused_token=FIRST_POD), pods=pods(**MANAGED))["findings"]
     assert (finding["code"], finding["severity"]) == ("GatewayTokenRefused", "error")
 
 

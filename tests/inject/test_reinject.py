@@ -259,17 +259,6 @@ def test_record_that_is_lost_leaves_the_pod_in_its_ring() -> None:
     assert alike(patched(pod), injected_pod())
 
 
-def test_record_without_checksums_is_matched_by_names() -> None:
-    pod = injected_pod()
-    record = json.loads(pod["metadata"]["annotations"][INJECTED])
-    del record["sums"]
-    pod["metadata"]["annotations"][INJECTED] = json.dumps(record)
-    assert is_current(pod)
-    after = reinjected(pod, group="green")
-    assert app_of(after)["readinessProbe"]["httpGet"]["path"] == GREEN
-    assert uninject(after) == a_pod(with_redis(group="green"))
-
-
 def test_uninject_removes_args_in_linear_time() -> None:
     """A tenant can write the record."""
     pod, args = injected_pod(), [f"--x={n}" for n in range(500)]

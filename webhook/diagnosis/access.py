@@ -29,7 +29,7 @@ PERMISSIONS = "chart.habitat.sh/permissions"
 _RULE = ObjectOf(dict.fromkeys(("apiGroups", "resources", "verbs", "resourceNames"), ListOf(str)))
 _ANNOTATIONS = ObjectOf({PERMISSIONS: MapOf(MapOf(ListOf(_RULE)))}, frozenset({PERMISSIONS}))
 _POD_RULES = {"teams": [{"apiGroups": [""], "resources": ["pods"], "verbs": ["list", "watch", "patch"]}]}
-"""What the controller of every release needs. Those before 0.7.0 have no table."""
+"""What the controller always needs. It is checked if a user has removed the table."""
 
 _PARALLEL_REVIEWS = 8
 

@@ -51,9 +51,6 @@ from webhook.inject.patch import Operation, Pod, apply
 from webhook.inject.reasons import Reason
 from webhook.inject.uninject import uninject
 
-Situation = InjectionContext
-"""The name under which earlier releases export `InjectionContext`."""
-
 __all__ = [
     "EngineSettings",
     "InjectionContext",
@@ -62,7 +59,6 @@ __all__ = [
     "Pod",
     "Reason",
     "Rules",
-    "Situation",
     "apply",
     "inject",
     "uninject",

@@ -23,8 +23,6 @@ from webhook.inject.probes import UNPROBED_FLAGS
 from webhook.inject.shell import Shell
 from webhook.inject.target import Target
 
-_SINCE = "0.6"
-
 _UPDATE_PERIOD_VARIABLE = "HAB_UPDATE_STRATEGY_PERIOD_MS"
 """It overrides --service-update-period (habitat, components/sup, package_update_worker.rs)."""
 
@@ -91,7 +89,7 @@ def check(values: Iterable[IndirectValue], context: InjectionContext, collector:
             if name in layer.values and not _is_forced_value(indirect, layer.values[name], context.namespace):
                 forced = quote_option_value(layer.values[name])
                 what = f"{indirect.cause} changes {name}, but {layer.source} forces {forced}"
-                collector.add_problem(indirect.where, what, indirect.advice, rule=layer.source, since=_SINCE)
+                collector.add_problem(indirect.where, what, indirect.advice, rule=layer.source)
                 collector.unmet.append((layer.source, Action.ENFORCE.value))
 
 
@@ -104,4 +102,4 @@ def _is_forced_value(indirect: IndirectValue, text: str, namespace: str) -> bool
 def _report(demand: Demand, violation: Violation, indirect: IndirectValue, collector: ProblemCollector) -> None:
     allowed = violation.allowed if violation.value else ""  # Setting a required option does not help here.
     advice = "; ".join(filter(None, (allowed, f"{indirect.cause} sets {indirect.option}, so {indirect.advice}")))
-    demand.report(replace(violation, allowed=advice, since=_SINCE), indirect.where, collector)
+    demand.report(replace(violation, allowed=advice, is_indirect=True), indirect.where, collector)

@@ -135,7 +135,7 @@ def _needs_script(target: Target, options: Options, grace: int, shell: Shell, co
     if target.native_sidecar:
         # The kubelet runs its hook while the other containers still need the service (kubernetes/kubernetes,
         # pkg/kubelet/kuberuntime/kuberuntime_container.go, `killContainer`).
-        if has_long_timeout(options):
+        if _has_long_timeout(options):
             _advise_on_stop_time(collector, "a native sidecar has no more; use an ordinary container")
         return False
     if not shell.path:
@@ -147,14 +147,14 @@ def _advise_on_stop_time(collector: ProblemCollector, cure: str) -> None:
     collector.advise(PodWarning.STOP_TIME_SHORT, seconds=STOP_SECONDS, cure=cure)
 
 
-def has_long_timeout(options: Options) -> bool:
+def _has_long_timeout(options: Options) -> bool:
     """Return whether the pod expects more than the launcher gives. A leader group sets the timeout for its restarts."""
     return (options.shutdown_timeout or 0) > STOP_SECONDS and options.topology != "leader"
 
 
 def _check_timeout(options: Options, grace: int, sleep: int, collector: ProblemCollector) -> None:
     needed = grace_for(options.shutdown_timeout or 0, sleep)
-    if has_long_timeout(options) and needed > grace:
+    if _has_long_timeout(options) and needed > grace:
         collector.advise(PodWarning.SHUTDOWN_TIMEOUT_CUT, grace=needed)
 
 
@@ -166,7 +166,7 @@ def _check_own_hook(target: Target, options: Options, grace: int, shell: Shell, 
     # A grace period that only makes room for the hook's sleep asks for nothing.
     has_spare_time = grace > max(DEFAULT_GRACE_SECONDS, sleep + _SHUTDOWN_SECONDS)
     would_get_more = can_run_script and has_spare_time and (options.shutdown_timeout or grace) > STOP_SECONDS
-    if "hab svc" in command or not (would_get_more or has_long_timeout(options)):
+    if "hab svc" in command or not (would_get_more or _has_long_timeout(options)):
         return
     if can_run_script and ("sleep" in hook or _ONLY_SLEEP.fullmatch(command)):
         _advise_on_stop_time(collector, f'replace the container\'s preStop hook with {PREFIX}pre-stop-sleep: "{sleep}"')

@@ -82,7 +82,7 @@ class InjectionRecord:
         return orjson.dumps(fields).decode()
 
     def members(self, collection: str) -> dict[str, int | None]:
-        """Return the checksum of each entry that was added to a collection, or None for records without checksums."""
+        """Return the checksum of each entry that was added to a collection, or None if a forged record lacks it."""
         names = self.added.get(collection, [])
         return dict(zip_longest(names, self.sums.get(collection, [])[: len(names)]))
 
@@ -119,7 +119,7 @@ def read(annotations: Mapping[str, Any]) -> InjectionRecord | None:
         return None
     added: Any = fields.get("added")
     created: Any = fields.get("created")
-    sums = fields.get("sums", {})
+    sums = fields.get("sums")
     if not isinstance(added, dict) or not all(_is_list_of(str, names) for names in (created, *added.values())):
         return None
     if not isinstance(sums, dict) or not all(_is_list_of(int, values) for values in sums.values()):

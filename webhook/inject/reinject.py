@@ -139,7 +139,7 @@ class Merge:
         if old_sum == new_sum and "emptyDir" in current and "emptyDir" in desired:
             return current  # The API server writes a sizeLimit in its own way, and other webhooks lower it.
         is_current = is_same if name == "env" else covers
-        if old_sum in (None, new_sum) and is_current(current, desired):
+        if old_sum == new_sum and is_current(current, desired):
             return current
         if old_sum == new_sum:
             label = current[LIST_KEYS[name]]

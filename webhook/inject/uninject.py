@@ -90,7 +90,7 @@ def injected_entry_test(collection: str, record: InjectionRecord) -> Callable[[A
 
 
 def is_unchanged(part: Any, checksum: int | None) -> bool:
-    """Return whether a part still has the checksum that it was written with, or was written without one."""
+    """Return whether a part still has the checksum that it was written with. None matches any part."""
     # A part that was copied from the user's probe may have been written with a default.
     return checksum is None or checksums([_without_defaults(part)]) == [checksum] or checksums([part]) == [checksum]
 

@@ -9,6 +9,7 @@ from testbed.samples.pods import a_pod, env, from_secret, injected, variable, wi
 from tests.admission.policy.helpers import inject_with_rule, policy, problems
 from webhook.inject import Pod, Reason, apply, inject
 from webhook.inject.annotations.context import InjectionContext, Layer
+from webhook.inject.record import checksums
 
 APP = "spec.containers[app]"
 SECRET, MAYBE = from_secret("S"), from_secret("S", optional=True)
@@ -182,8 +183,12 @@ def test_requirement_is_not_met_by_a_variable_that_may_be_missing_or_empty(optio
         ),
     ],
 )
-def test_forged_record_carries_no_variable_past_a_rule(rule: str, entry: dict[str, Any], expected: Any) -> None:
+@pytest.mark.parametrize("has_checksum", [True, False])
+def test_forged_record_carries_no_variable_past_a_rule(
+    rule: str, entry: dict[str, Any], expected: Any, has_checksum: bool
+) -> None:
     record = {"version": "1", "container": "app", "digest": "", "added": {"env": [entry["name"]]}, "created": []}
+    record["sums"] = {"env": checksums([entry]) if has_checksum else []}
     annotations = with_redis(gateway_auth_secret="s", injected=json.dumps(record))
     pod = a_pod(annotations, env=[entry], envFrom=[{"secretRef": {"name": "s", "optional": True}}])
     after = apply(pod, inject_with_rule(rule, pod).operations)

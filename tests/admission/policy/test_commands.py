@@ -167,7 +167,6 @@ def test_failing_case_shows_the_difference(tmp_path: Path, expect: str, expected
         ("habitat.sh/topology: leader", "['a leader needs*']", 0),
         ("habitat.sh/topology: standalone", "['a leader needs*']", 1),
         ("habitat.sh/topolgy: leader", "[]", 1),
-        ("habitat.sh/shutdown-timeout: '60'", "['*the service gets only 8 seconds']", 0),  # a warning of 0.2.0
         ("habitat.sh/shutdown-timeout: '60'", "[]", 0),
     ],
 )

@@ -56,10 +56,6 @@ def test_crash_loop_long_after_the_rollout_changes_nothing() -> None:
     assert (late.image, late.record) == ("", FollowRecord(B, latest=B, state="current"))
 
 
-def test_completed_rollout_does_not_look_like_a_running_one_to_older_controllers() -> None:
-    assert '"before"' not in completed().text
-
-
 @pytest.mark.parametrize("time", ["", "yesterday", "2026-12-14T12:00:00", "2999-01-01T00:00:00Z"])
 def test_edited_time_ends_the_probation(time: str) -> None:
     assert plan(B, replace(completed(), completed=time), MINUTE, crashing=True).image == ""

@@ -20,7 +20,6 @@ from tests.cli.test_status_services import pods as redis_pods
 from tests.diagnosis.cluster.test_pod_logs import crashing
 from tests.diagnosis.doctor.test_examine import pod_from_old_version
 from tests.support.notes import other_notes
-from webhook import __version__
 from webhook.common.names.keys import INJECTED
 from webhook.diagnosis.check import dry_run
 from webhook.diagnosis.restarts import RESTARTED_AT
@@ -276,17 +275,14 @@ def test_doctor_lists_what_a_policy_would_refuse(api: FakeApiServer, tmp_path: P
     assert result.exit_code == 0, result.stdout
 
 
-@pytest.mark.parametrize(("version", "code"), [("0.5.0", "RefusedAfterUpgrade"), (__version__, "Refused")])
-def test_doctor_lists_what_an_upgrade_would_refuse(api: FakeApiServer, version: str, code: str) -> None:
-    annotations = api["shop/pods"]["metadata"]["annotations"]
-    annotations[INJECTED] = json.dumps(json.loads(annotations[INJECTED]) | {"version": version})
+def test_doctor_lists_workloads_that_violate_a_rule_directly_or_indirectly(api: FakeApiServer) -> None:
     api["deployments"] = [webhook_deployment("--policy=/etc/p.yaml")]
     api["hab/configmaps/rules"] = {"data": {"p.yaml": policy("name: a, allow: {shutdown-timeout: {max: 120}}")}}
     slow, explicit = template(), template(shutdown_timeout="600")
     slow["spec"]["terminationGracePeriodSeconds"] = 600
     api["statefulsets"] = [stateful("good"), stateful("slow", slow), stateful("explicit", explicit)]
     found = {finding.partition(":")[0] for finding in findings_of(api)}
-    assert found == {f"{code} StatefulSet/slow", "Refused StatefulSet/explicit"}
+    assert found == {"Refused StatefulSet/slow", "Refused StatefulSet/explicit"}
 
 
 def test_doctor_notes_a_ring_that_every_namespace_can_join(api: FakeApiServer) -> None:

@@ -130,7 +130,7 @@ def test_mark_of_kubernetes_shows_a_lost_node_without_a_controller(discovery):
     assert (outage.kind.code, finding.kind.code, finding.pods) == ("NotServing", "NodeLost", ("shop/a",))
 
 
-def test_report_of_an_older_controller_about_a_lost_node_is_dropped():
+def test_stale_report_about_a_lost_node_is_dropped():
     only_c = NameSample(1, ("c",))
     health = replace(HEALTH, never_joined=only_c, unreachable={ProbeError.UNREACHABLE: only_c})
     assert codes(report(LEADER, B, with_fields(C, ready=False, node_lost=True), health=health)) == ["NodeLost"]

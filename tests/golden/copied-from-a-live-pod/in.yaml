@@ -10,7 +10,7 @@ metadata:
     habitat.sh/group: green
     habitat.sh/license: accept-no-persist
     habitat.sh/peers: "10.244.0.7\n10.244.0.8\n"
-    habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"0","added":{"args":["--group=blue","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","volumes","volumeMounts","labels"]}'
+    habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"0","added":{"args":["--group=blue","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","volumes","volumeMounts","labels"],"sums":{"env":[798631208,2645908018],"readinessProbe":[1903656130,4150667020],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[1052860110,1199329878,4134804917,2511422538]}}'
 spec:
   containers:
     - name: web

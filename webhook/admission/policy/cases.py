@@ -59,9 +59,8 @@ class Expected:
             if actual != value:
                 yield f"values.{name}", value, f"{actual} ({source})"
         yield from _pattern_differences("problems", self.problems, evaluation.problems)
-        outcome, former = evaluation.outcome, evaluation.former_warnings
         yield from _pattern_differences(
-            "warnings", self.warnings, (*outcome.warnings, *former), (*outcome.advice, *former)
+            "warnings", self.warnings, evaluation.outcome.warnings, evaluation.outcome.advice
         )
         yield from _pattern_differences("audit", self.audit, evaluation.outcome.audit)
 

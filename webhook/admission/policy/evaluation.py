@@ -1,17 +1,14 @@
 """Apply a policy to one workload, for `policy explain` and `policy test`."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
 from webhook.admission.policy.follow import with_follow_checked
 from webhook.admission.policy.policy import Policy
-from webhook.common.objects.raw import containers_of, mapping
-from webhook.inject import Outcome, Pod, inject
+from webhook.inject import Outcome, inject
 from webhook.inject.annotations.context import BUILT_IN, InjectionContext
 from webhook.inject.annotations.options import REGISTRY
-from webhook.inject.filesystem import identity_of
-from webhook.inject.lifecycle import has_long_timeout
 from webhook.inject.workloads import KubeObject
 
 
@@ -28,9 +25,6 @@ class PolicyEvaluation:
 
     values: Mapping[str, tuple[str, str]]
     """The value and the source of each option. It is empty for a pod that is not injected."""
-
-    former_warnings: tuple[str, ...] = ()
-    """The warnings that earlier versions gave in addition. Tests that were written for those still expect them."""
 
     @property
     def rules(self) -> tuple[str, ...]:
@@ -61,19 +55,7 @@ def evaluate(policy: Policy, workload: KubeObject, context: InjectionContext) ->
     matches = policy.verdicts(pod, context.namespace, context.namespace_labels)
     verdicts = tuple((rule.name, mismatch) for rule, mismatch in matches)
     decision = "deny" if outcome.problems else "inject" if outcome.spec else "skip"
-    return PolicyEvaluation(
-        outcome, decision, verdicts, _effective_values(outcome), tuple(_former_warnings(pod, outcome))
-    )
-
-
-def _former_warnings(pod: Pod, outcome: Outcome) -> Iterator[str]:
-    if outcome.spec and has_long_timeout(outcome.spec.options):
-        yield "habitat.sh/shutdown-timeout: when the pod stops, the service gets only 8 seconds"
-    for container in containers_of(pod) if outcome.container else ():
-        identity = identity_of(mapping(pod, "spec"), container)
-        if container.get("name") == outcome.container and identity.user is None and not identity.root:
-            what = "exported images run as root, so the kubelet will not start the container"
-            yield f"runAsNonRoot without runAsUser: {what}"
+    return PolicyEvaluation(outcome, decision, verdicts, _effective_values(outcome))
 
 
 def _effective_values(outcome: Outcome) -> dict[str, tuple[str, str]]:

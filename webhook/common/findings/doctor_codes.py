@@ -49,12 +49,6 @@ class DoctorCode(FindingKind, Enum):
         "The webhook refuses the new pods of a workload, so it cannot start or replace them.",
         "`habitat-webhook explain KIND/NAME` says what is wrong.",
     )
-    REFUSED_AFTER_UPGRADE = (
-        "RefusedAfterUpgrade",
-        Severity.ERROR,
-        "The running webhook admits the pods of a workload, but the version of this command would refuse them.",
-        "Correct the workload or the rule before you upgrade.",
-    )
     POLICY_WOULD_REFUSE = (
         "PolicyWouldRefuse",
         Severity.NOTE,

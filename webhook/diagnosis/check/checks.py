@@ -227,7 +227,7 @@ def roles(snapshot: ClusterSnapshot) -> CheckResult:
     if deleted:
         return note(f"watchNamespaces has namespaces that do not exist: {join_names(deleted)}", remove)
     if any(role.table is None for role in snapshot.roles):
-        return note("the Deployments do not list their permissions, so only those for pods were checked", "Upgrade it.")
+        return note("the Deployments do not list their permissions, so only those for pods were checked")
     count = sum(len(list(role.grants(None))) for role in snapshot.roles)
     return passed(f"the API server allows the installation all {count} actions that it needs")
 

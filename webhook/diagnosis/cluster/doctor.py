@@ -42,7 +42,6 @@ def examine_cluster(client: Client, namespace: str, candidate: Policy | None = N
         # With assumed settings, every pod could look stale, and --fix would restart all workloads for nothing.
         injects_like_webhook=False if installation.context_is_incomplete else installation.injects_like_webhook,
         candidate=candidate,
-        version=installation.version,
     )
     examiner.examine_shared_rings(namespace)
     for readable_namespace in namespaces.values():

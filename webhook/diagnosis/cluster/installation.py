@@ -20,7 +20,7 @@ from webhook.diagnosis.cluster.connection import (
 from webhook.diagnosis.explain.entries import LABEL, WebhookEntry
 from webhook.diagnosis.explain.explanation import Explanation, Result
 from webhook.diagnosis.explain.installation_context import DEFAULT_INSTALLATION, InstallationContext
-from webhook.diagnosis.explain.installed import shipped_entries, version_of
+from webhook.diagnosis.explain.installed import shipped_entries
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,9 +38,6 @@ class Installation:
 
     context_is_incomplete: bool = False
     """Whether the webhook's settings or its policy could not be read."""
-
-    version: str = ""
-    """The version of the running webhook, or "" if it is unknown."""
 
     is_assumed: bool = False
     """Whether the entries are those of a default installation, because the real ones could not be read."""
@@ -115,6 +112,5 @@ def _read_settings(snapshot: ClusterSnapshot, entries: Sequence[WebhookEntry]) -
     else:
         no_deployment = "the cluster has no Deployment of the webhook: default settings without a policy are assumed"
         notes = (no_deployment,) if snapshot.admission is None else ()
-        version = dry_run.record.version if dry_run.record else version_of(snapshot.admission or {})
-        return Installation(entries, context, notes, dry_run, injects_like_webhook, version=version)
+        return Installation(entries, context, notes, dry_run, injects_like_webhook)
     return Installation(entries, partial_context, (note,), dry_run, context_is_incomplete=True)

@@ -1,12 +1,11 @@
 """Examine the objects of a cluster one at a time, and keep only the findings in memory."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from itertools import chain
 from typing import Any
 
-from webhook import __version__
 from webhook.admission.policy.policy import Policy
 from webhook.common.findings.doctor_codes import FIXED_BY_RESTART, DoctorCode
 from webhook.common.findings.model import Finding, Severity
@@ -19,7 +18,7 @@ from webhook.common.runtime.build import is_same_build, version_text
 from webhook.common.text import closest_match, join_names, quote_value
 from webhook.controller.detection.slipped_through import has_slipped_through, is_live, requests_injection
 from webhook.diagnosis.check.dry_run import DryRunResult
-from webhook.diagnosis.doctor.policy_preview import PolicyPreview, find_problems, is_unknown_to
+from webhook.diagnosis.doctor.policy_preview import PolicyPreview
 from webhook.diagnosis.erased_files import may_bypass_volume, restart_erases_files
 from webhook.diagnosis.explain.entries import WebhookEntry
 from webhook.diagnosis.explain.explanation import (
@@ -39,7 +38,6 @@ from webhook.diagnosis.status.replication import replication_risk
 from webhook.inject import record
 from webhook.inject.annotations.context import InjectionContext
 from webhook.inject.annotations.options import BY_NAME
-from webhook.inject.annotations.problems import Problem
 from webhook.inject.namespaces import Namespace
 from webhook.inject.record import InjectionRecord
 from webhook.inject.workloads import KubeObject
@@ -56,7 +54,7 @@ class Examiner:
 
     `namespaces` has the namespaces that could be read, by name. `injects_like_webhook` says whether this program
     injects what the running webhook injects, and is None if that is unknown. `candidate` is a policy to try instead of
-    the installed one. `version` is that of the running webhook, or "" if it is unknown.
+    the installed one.
     """
 
     def __init__(
@@ -68,9 +66,7 @@ class Examiner:
         *,
         injects_like_webhook: bool | None,
         candidate: Policy | None = None,
-        version: str = "",
     ) -> None:
-        self._version = version
         self._entries = [entry for entry in entries if entry.mutating]
         self._installation = installation
         self._namespaces = namespaces
@@ -114,10 +110,11 @@ class Examiner:
             self._find_unknown_annotations(pod, f"Pod/{metadata.get('name')}", namespace)
         # A template does not show what other webhooks add to its pods.
         typed = {"apiVersion": "v1", "kind": "Pod", **pod}
-        for code, message in self._preview_policy(Subject(str(workload), POD, typed, typed, namespace, stored=True)):
+        for message in self._preview_policy(Subject(str(workload), POD, typed, typed, namespace, stored=True)):
             by_revision = self._refusals_of_pods.setdefault((namespace, str(workload)), defaultdict(set))
             revision = string(mapping(metadata, "labels"), "controller-revision-hash")
-            by_revision[revision].add(Finding(code, message, subject=str(workload), namespace=namespace))
+            finding = Finding(DoctorCode.POLICY_WOULD_REFUSE, message, subject=str(workload), namespace=namespace)
+            by_revision[revision].add(finding)
         if restart_erases_files(pod):
             self._report_erased_files(pod, workload)
         if diagnosis := self._diagnose_pod(typed, namespace):
@@ -147,8 +144,8 @@ class Examiner:
         if self._new_pods_are_refused(resource, workload, namespace) and not self._has_refused_pods(label, namespace):
             self._add(DoctorCode.REFUSED, "the webhook refuses its new pods", label, namespace)
         if workload.pod and not _is_finished(workload.value):
-            for code, message in self._preview_policy(Subject.from_object(workload, resource, namespace)):
-                self._add(code, message, label, namespace)
+            for message in self._preview_policy(Subject.from_object(workload, resource, namespace)):
+                self._add(DoctorCode.POLICY_WOULD_REFUSE, message, label, namespace)
         by_revision = self._refusals_of_pods.get((namespace, label))
         if by_revision and (revision := _revision_of_new_pods(workload.value)):
             self._refusals_of_pods[namespace, label] = {revision: by_revision.get(revision, set())}
@@ -191,18 +188,9 @@ class Examiner:
         names = tuple(f"{finding.namespace}/{pod}" for pod in pods)
         return replace(finding, message=f"{join_names(pods)}: {finding.message}", pods=names, advice=advice)
 
-    def _preview_policy(self, subject: Subject) -> Iterator[tuple[DoctorCode, str]]:
-        for problem in self._preview.new_problems(subject) if self._preview else ():
-            yield DoctorCode.POLICY_WOULD_REFUSE, str(problem)
-        if self._installation.policy and self._version != __version__:
-            namespace = self._namespaces.get(subject.namespace)
-            for problem in find_problems(subject, self._entries, self._installation, namespace):
-                if is_unknown_to(self._version, problem):
-                    yield DoctorCode.REFUSED_AFTER_UPGRADE, str(problem)
-
-    def _is_refused(self, problems: Iterable[Problem]) -> bool:
-        """Return whether the running webhook refuses a pod in which this program has found these problems."""
-        return not all(is_unknown_to(self._version, problem) for problem in problems)
+    def _preview_policy(self, subject: Subject) -> list[str]:
+        """Return the problems for which the enforced policy would refuse a workload or a pod."""
+        return [str(problem) for problem in self._preview.new_problems(subject)] if self._preview else []
 
     def _find_unknown_annotations(self, pod: Object, label: str, namespace: str) -> None:
         for key in annotations_of(pod):
@@ -229,7 +217,7 @@ class Examiner:
             self.uncompared_pods += 1
             return None
         comparison = compare_with_new_injection(pod, self._context(pod, namespace))
-        if self._is_refused(comparison.problems):
+        if comparison.problems:
             return DoctorCode.REFUSED_TODAY, "the webhook would refuse the pod today"
         if not comparison.differences:
             return None
@@ -246,7 +234,7 @@ class Examiner:
         explanation = self._explain(Subject("", POD, pod, pod, namespace, stored=True))
         if all(verdict.match is Match.NOT_SENT for verdict in explanation.verdicts):
             return None
-        if self._is_refused(explanation.outcome.problems):
+        if explanation.outcome.problems:
             return DoctorCode.REFUSED_TODAY, "not injected, and the webhook would refuse such a pod today"
         if has_slipped_through(explanation.outcome):
             return DoctorCode.SLIPPED_THROUGH, "not injected"
@@ -257,7 +245,7 @@ class Examiner:
         if not workload.pod or _is_idle(workload.value) or self._is_skipped(workload.pod, namespace):
             return False
         explanation = self._explain(Subject.from_object(workload, resource, namespace))
-        return explanation.result is Result.REFUSED and self._is_refused(explanation.outcome.problems)
+        return explanation.result is Result.REFUSED and bool(explanation.outcome.problems)
 
     def _has_refused_pods(self, label: str, namespace: str) -> bool:
         return any(

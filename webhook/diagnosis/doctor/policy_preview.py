@@ -1,6 +1,5 @@
-"""Find the workloads that would be refused if all rules of a policy were enforced, or after an upgrade."""
+"""Find the workloads that would be refused if all rules of a policy were enforced."""
 
-import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
@@ -32,15 +31,15 @@ class PolicyPreview:
     def new_problems(self, subject: Subject) -> list[Problem]:
         """Return the problems that a workload or a pod would get, and does not have today."""
         namespace = self._namespaces.get(subject.namespace)
-        problems = list(find_problems(subject, self._entries, self._enforced, namespace))
-        known = set(find_problems(subject, self._entries, self._today, namespace)) if problems else set()
+        problems = list(_find_problems(subject, self._entries, self._enforced, namespace))
+        known = set(_find_problems(subject, self._entries, self._today, namespace)) if problems else set()
         return [problem for problem in problems if problem not in known]
 
 
-def find_problems(
+def _find_problems(
     subject: Subject, entries: Sequence[WebhookEntry], installation: InstallationContext, namespace: Namespace | None
 ) -> Iterator[Problem]:
-    """Yield the reasons why this version would refuse a workload or a pod."""
+    """Yield the reasons why the webhook would refuse a workload or a pod."""
     context = installation.webhook_context(subject.namespace, namespace, subject.template)
     if not requests_injection(subject.template, context):
         return
@@ -50,14 +49,3 @@ def find_problems(
     if is_sent or not has_habitat_annotations(subject.template):
         yield from explanation.outcome.problems
         yield from check_follow(subject.object, context).problems
-
-
-def is_unknown_to(version: str, problem: Problem) -> bool:
-    """Return whether a webhook of this version is known to be too old to refuse a pod for a problem."""
-    return bool(_release(version)) and _release(version) < _release(problem.since)
-
-
-def _release(version: str) -> tuple[int, ...]:
-    """Return the major and the minor number of a version, or () if it has another form."""
-    match = re.match(r"([0-9]{1,9})\.([0-9]{1,9})", version)
-    return tuple(map(int, match.groups())) if match else ()

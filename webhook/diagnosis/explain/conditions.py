@@ -98,8 +98,6 @@ _ANNOTATED = (
     "o.metadata.annotations.exists(name, name.startsWith('habitat.sh/')))"
 )
 
-_BUILT_IN_OWNERS = (("apps/v1", "Deployment"), ("batch/v1", "CronJob"))
-
 
 def _not_owned_by(*owners: tuple[str, str]) -> dict[str, Callable[[Variables], bool]]:
     """Return the condition that skips the children of workloads with these API versions and kinds."""
@@ -122,12 +120,7 @@ CHART_CONDITIONS: Mapping[str, Callable[[Variables], bool]] = {
     "has(object.metadata.annotations) && 'habitat.sh/inject' in object.metadata.annotations && "
     "object.metadata.annotations['habitat.sh/inject'] == 'true'": lambda variables: _inject_value(variables) == "true",
     "!has(object.spec.workloadRef)": lambda variables: "workloadRef" not in variables["object"]["spec"],
-    **_not_owned_by(*_BUILT_IN_OWNERS, ("argoproj.io/v1alpha1", "Rollout")),
-    **_not_owned_by(*_BUILT_IN_OWNERS),  # This and the next are from older charts, which may still be installed.
-    "!has(object.metadata.ownerReferences) || "
-    "!object.metadata.ownerReferences.exists(o, has(o.controller) && o.controller)": lambda variables: (
-        not _controllers(variables)
-    ),
+    **_not_owned_by(("apps/v1", "Deployment"), ("batch/v1", "CronJob"), ("argoproj.io/v1alpha1", "Rollout")),
     _ANNOTATED: _is_annotated,
     f"!{_ANNOTATED}": lambda variables: not _is_annotated(variables),
     "request.operation != 'UPDATE' || object.spec != oldObject.spec || has(object.metadata.annotations) && "

@@ -11,7 +11,6 @@ from webhook.common.findings.model import Finding
 from webhook.diagnosis.status.facts import RingFacts
 from webhook.diagnosis.status.leader_group import LeaderGroup, groups_of
 from webhook.rings.core.pods import LEADS
-from webhook.rings.observation.client import ProbeError
 from webhook.rings.reporting.health import RingHealth
 
 
@@ -43,7 +42,7 @@ def decide_health(facts: RingFacts) -> HealthVerdict:
     | the reported leader survives, or its namespace was not read  | the reported pod leads |
     | none of these                                                | the group is omitted   |
     """
-    health = _with_refused_token(facts, facts.reported_health) if facts.reported_health else None
+    health = facts.reported_health
     groups = {group.name: group for group in groups_of(facts)}
     problems = {name: problem for name, group in groups.items() if (problem := group.problem(health))}
     if health is None:
@@ -72,13 +71,3 @@ def _expects_open_election(group: LeaderGroup, health: RingHealth) -> bool:
     """Return whether a change of pods, a failed node, or a leader that the controller cannot query explains it."""
     is_changing = group.changes_leader or group.facts.is_changing(group.pods)
     return is_changing or group.has_failed_node or group.has_unreached_leader(health)
-
-
-def _with_refused_token(facts: RingFacts, health: RingHealth) -> RingHealth:
-    """Correct the report of an earlier controller, which takes a managed token for one of the user's."""
-    unreachable = dict(health.unreachable)
-    guarded = unreachable.pop(ProbeError.TOKEN, None)
-    managed = {facts.name(pod) for pod in facts.surviving_pods if pod.gateway.managed_token}
-    if guarded and guarded.first and managed.issuperset(guarded.first):
-        return replace(health, unreachable=unreachable, refused_token=guarded)
-    return health

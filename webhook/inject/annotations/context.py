@@ -53,16 +53,6 @@ class EngineSettings:
     talks_to_supervisors: bool = True
     watches_config_maps: bool = True
 
-    def __post_init__(self) -> None:
-        """Accept the positional arguments of releases without `commit`: `sidecars` fifth, and `shared_rings` sixth."""
-        fifth_argument: object = self.commit
-        if isinstance(fifth_argument, str):
-            return
-        if self.sidecars != frozenset():
-            object.__setattr__(self, "shared_rings", self.sidecars)
-        object.__setattr__(self, "sidecars", fifth_argument)
-        object.__setattr__(self, "commit", "")
-
 
 @dataclass(frozen=True, slots=True)
 class Layer:

@@ -70,8 +70,8 @@ class Violation:
     value: str = ""
     """The rejected value. It appears only in a refusal, because logs and warnings must not contain values."""
 
-    since: str = ""
-    """The first version that reports this violation, if earlier ones did not."""
+    is_indirect: bool = False
+    """Whether the value follows from another field. A test of a policy does not have to expect the warning."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -152,7 +152,7 @@ class Demand:
         if self.action is Action.ENFORCE:
             what = " ".join(filter(None, (f"{self.source}:", violation.value, violation.what)))
             advice = advice or "ask your platform team"
-            collector.add_problem(where, _strip_end_punctuation(what), advice, rule=self.source, since=violation.since)
+            collector.add_problem(where, _strip_end_punctuation(what), advice, rule=self.source)
             return
         subject = "its value " if violation.value else ""
         text = subject + violation.what
@@ -160,7 +160,7 @@ class Demand:
         values = {"field": where, "rule": self.source, "violation": text}
         if self.action is Action.AUDIT:
             collector.audit.append(PodWarning.RULE_NOT_MET.meaning.format(**values))
-        elif violation.since:
+        elif violation.is_indirect:
             collector.advise(PodWarning.RULE_NOT_MET, **values)
         else:
             collector.warn(PodWarning.RULE_NOT_MET, **values)

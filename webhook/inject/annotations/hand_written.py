@@ -18,8 +18,6 @@ from webhook.inject.annotations.options import Options
 from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.annotations.resolve import resolve_uninjected
 
-_SINCE = "0.6"
-
 
 def check_hand_written(
     annotations: Mapping[str, Any], context: InjectionContext, container: ContainerSettings, collector: ProblemCollector
@@ -39,7 +37,7 @@ def check_hand_written(
     cause = f"{container.field}.command starts a Supervisor, so annotations and defaults have no effect"
     advice = f"{cause}: remove it, or set {PREFIX}entrypoint: custom"
     collector.problems += (
-        replace(problem, allowed=f"{problem.allowed.rstrip('.')}; {advice}", since=_SINCE) for problem in found.problems
+        replace(problem, allowed=f"{problem.allowed.rstrip('.')}; {advice}") for problem in found.problems
     )
 
 

@@ -28,9 +28,6 @@ class Problem:
     suggestion: str = field(default="", compare=False)
     """The wrong part and the likely correction, which users see instead of `allowed`. Tests of policies do not."""
 
-    since: str = field(default="", compare=False)
-    """The first version that refuses a pod for this, if earlier ones did not. `doctor` needs it for upgrades."""
-
     def __str__(self) -> str:
         return f"{self.where}: {self.what}; {self.allowed}"
 
@@ -55,13 +52,11 @@ class ProblemCollector:
     advice: list[str] = field(default_factory=list)
     """The warnings that `advise` has added."""
 
-    def add_problem(
-        self, where: str, what: str, allowed: str, *, rule: str = "", suggestion: str = "", since: str = ""
-    ) -> None:
+    def add_problem(self, where: str, what: str, allowed: str, *, rule: str = "", suggestion: str = "") -> None:
         """Add a problem, which causes the pod to be refused."""
         if len(self.problems) < MAX_PROBLEMS:
             texts = (escape_controls(where), escape_controls(what), escape_controls(allowed))
-            self.problems.append(Problem(*texts, rule, suggestion, since))
+            self.problems.append(Problem(*texts, rule, suggestion))
 
     def has_problem(self, where: str) -> bool:
         """Return whether there is a problem with an annotation or a field."""

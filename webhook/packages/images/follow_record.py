@@ -38,10 +38,7 @@ class FollowRecord:
 
     message: str = ""
     previous: str = ""
-    """The release to roll back to if the service crashes soon after the rollout has completed.
-
-    It is not kept in `before`, which tells older controllers that the rollout is still running.
-    """
+    """The release to roll back to if the service crashes soon after the rollout has completed."""
 
     completed: str = ""
     """When the rollout completed, in RFC 3339."""
