@@ -8,16 +8,16 @@ from dataclasses import dataclass
 import pytest
 import rtoml
 
-from testbed.compatibility.facts import RELEASES
-from testbed.compatibility.workloads import LINES, builder_for_lines, read_workloads
+from testbed.compatibility.workloads import LINES, builder_for_lines
 from testbed.controlplane.client import Cluster
 from testbed.controlplane.documents import as_text, parse
 from testbed.processes.command_line import run
+from tests.stored import load_archives
 
 PRINTED = {
-    (folder.name, name): manifest
-    for folder in sorted(RELEASES.iterdir())
-    for name, manifest in read_workloads(folder).items()
+    (release, name): manifest
+    for release, manifests in load_archives("workloads").items()
+    for name, manifest in manifests.items()
 }
 OWN = {"timeout": 300, "requirepass": "own", "masterauth": "own"}
 
@@ -181,3 +181,12 @@ def test_stateful_set_that_was_deleted_without_its_pods_comes_back_the_same(owne
     owner.kubectl("delete", "statefulset", name, "--cascade=orphan")
     owner.new()
     assert (owner.template, owner.in_force()) == before
+
+
+@pytest.mark.parametrize("name", ["postgresql13"])
+def test_stored_password_stays(owner, name):
+    owner.create(*parse(PRINTED["0.2.0-dev4", name]))
+    owner.new()
+    assert owner.secrets() == {
+        "postgresql13-passwords": {"password": "eaf4aaec3eec8184cae40c0452aa4d015c80316d7b4d4fdc"}
+    }

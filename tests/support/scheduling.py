@@ -26,7 +26,7 @@ CLUSTERS = (
 )
 """Folders whose files share a cluster of their own, an installation or an image. The slowest are first."""
 
-INDEPENDENT = "tests/packages/hooks/postgresql/"
+INDEPENDENT = ("tests/packages/hooks/postgresql/", "tests/stored/test_postgresql.py")
 """These long tests share nothing. As units of their own, they keep all workers busy until the end."""
 
 SERVERS = (
@@ -41,6 +41,7 @@ SERVERS = (
 """Tests of `make test` that share a server or a browser."""
 
 LONG_TESTS = (
+    "tests/stored/test_new_again.py",
     "tests/compatibility/",
     "tests/controller/rings/",
     "tests/diagnosis/web/playground/",

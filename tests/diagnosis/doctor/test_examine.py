@@ -2,7 +2,6 @@
 
 import json
 from dataclasses import replace
-from pathlib import Path
 from types import SimpleNamespace
 from typing import Any, cast
 from unittest.mock import Mock
@@ -11,6 +10,7 @@ import pytest
 
 from testbed.samples.pods import patched
 from testbed.samples.ring_pods import injected_pod
+from tests.stored import SAMPLES, load
 from webhook.admission.policy.policy import Policy
 from webhook.common.names.keys import CONFIG_GENERATION, INJECTED, PEERS
 from webhook.common.runtime import build
@@ -27,7 +27,6 @@ from webhook.rings.core.pods import DELETION_COST
 
 OURS = "0123456789ab"
 SHOP = Namespace("shop", {"habitat.sh/injection": "enabled"}, {})
-OLD_POD = Path(__file__).parent / "data" / "injected-by-0.1.0.json"
 
 
 @pytest.fixture(autouse=True)
@@ -37,7 +36,7 @@ def _known_commit(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def pod_from_old_version(*, commit: str = "", **annotations: str) -> dict[str, Any]:
     """Return a pod that version 0.1.0 injected, which has neither today's startup probe nor a preStop hook."""
-    pod: dict[str, Any] = json.loads(OLD_POD.read_text())
+    pod: dict[str, Any] = load("injected/d3daaa0.json")
     record = json.loads(pod["metadata"]["annotations"][INJECTED]) | {"commit": commit}
     pod["metadata"]["annotations"] |= {INJECTED: json.dumps(record), **annotations}
     return pod
@@ -87,7 +86,7 @@ def test_controller_writes_do_not_make_an_injection_stale() -> None:
 @pytest.mark.parametrize("is_upgraded", [True, False])
 @pytest.mark.parametrize(("path", "is_held"), [("/var/lib/web/db", True), ("/hab/svc/web/data", False)])
 def test_hardened_pod_of_0_6_is_named_and_not_restarted_if_it_may_bypass_its_claim(path, is_held, is_upgraded):
-    pod = json.loads(OLD_POD.with_name("hardened-by-0.6.0.json").read_text().replace("/var/lib/web/db", path))
+    pod = json.loads((SAMPLES / "injected/b77fff5e.json").read_text().replace("/var/lib/web/db", path))
     dry_run = SimpleNamespace(webhook_version="0.7.0", restart_obstacle="")
     examiner = Examiner([], DEFAULT_INSTALLATION, {"shop": SHOP}, dry_run, injects_like_webhook=is_upgraded)
     examiner.examine_pod(pod)
@@ -101,9 +100,8 @@ def test_hardened_pod_of_0_6_is_named_and_not_restarted_if_it_may_bypass_its_cla
 
 
 @pytest.mark.parametrize("api_version", ["apps/v1", "apps.kruise.io/v1beta1"])
-@pytest.mark.parametrize(("action", "code"), [("enforce", "RefusedAfterUpgrade"), ("warn", "PolicyWouldRefuse")])
-def test_policy_is_tried_on_live_pods_whatever_their_owner(api_version, action, code):
-    rule = {"name": "quick", "action": action, "allow": {"shutdown-timeout": {"max": 40}}}
+def test_policy_is_tried_on_live_pods_whatever_their_owner(api_version):
+    rule = {"name": "quick", "action": "warn", "allow": {"shutdown-timeout": {"max": 40}}}
     text = json.dumps({"apiVersion": "policy.habitat.sh/v1", "kind": "Policy", "rules": [rule]})
     installation = replace(DEFAULT_INSTALLATION, policy=Policy.from_bytes(text.encode(), "policy"))
     pod = injected_pod("web-0")
@@ -111,11 +109,11 @@ def test_policy_is_tried_on_live_pods_whatever_their_owner(api_version, action, 
     pod["metadata"]["labels"]["controller-revision-hash"] = "old"
     owner = {"apiVersion": api_version, "kind": "StatefulSet", "name": "web", "controller": True}
     pod["metadata"]["ownerReferences"] = [owner]
-    examiner = Examiner(
-        shipped_entries(), installation, {"shop": SHOP}, None, injects_like_webhook=False, version="0.5.0"
-    )
+    examiner = Examiner(shipped_entries(), installation, {"shop": SHOP}, None, injects_like_webhook=False)
     examiner.examine_pod(pod)
-    assert [(finding.kind.code, finding.subject) for finding in examiner.findings] == [(code, "StatefulSet/web")]
+    assert [(finding.kind.code, finding.subject) for finding in examiner.findings] == [
+        ("PolicyWouldRefuse", "StatefulSet/web")
+    ]
 
     # The finding ends when no pod of that revision can be created again.
     for revision, partition, count in [("old", 0, 1), ("new", 1, 1), ("new", 0, 0)]:

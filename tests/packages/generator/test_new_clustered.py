@@ -19,10 +19,11 @@ DATA, VAR, COMPOSED = "{{pkg.svc_data_path}}", "{{pkg.svc_var_path}}", "{{pkg.sv
 
 @pytest.fixture
 def new(api, depot):
-    def new(package, *options, template=DATA, version="6.8.0"):
+    def new(package, *options, template=DATA, version="6.8.0", has_port=True):
         ident = f"{package}/{version}/20261201000000"
-        files = {"default.toml": "port = 7000", "config/settings": "{{toToml cfg}}" + template}
-        hart = depot.origins.package(ident, SERVICE | files, EXPOSES="7000", EXPORTS="port=port")
+        files = {"default.toml": "port = 7000" if has_port else "", "config/settings": "{{toToml cfg}}" + template}
+        metadata = {"EXPOSES": "7000", "EXPORTS": "port=port"} if has_port else {}
+        hart = depot.origins.package(ident, SERVICE | files, **metadata)
         line = ("new", hart, "--builder", depot.url, "--accept-license", "--kubeconfig", api.kubeconfig, "-n", "shop")
         return Printed(run(*line, *options, NO_PROXY="*"))
 

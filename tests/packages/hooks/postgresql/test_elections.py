@@ -4,7 +4,6 @@ import shutil
 import signal
 import subprocess
 from dataclasses import replace
-from pathlib import Path
 
 import pytest
 
@@ -21,7 +20,7 @@ from tests.packages.hooks.postgresql.group import (
     insert,
     populate,
 )
-from tests.packages.hooks.postgresql.member import PLAN, Member
+from tests.packages.hooks.postgresql.member import Member
 from webhook.rings.gossip.reported import parse_position
 
 
@@ -316,26 +315,3 @@ def test_hung_leader_fails_its_health_check_and_is_replaced(postgresql: list[Mem
     elect(b, a, c)
     insert(b, "second")
     assert_rows(postgresql, "first second")
-
-
-def test_rollout_from_the_released_hooks_and_back(empty_members: list[Member]) -> None:
-    released = Path(__file__).with_name("released") / "0.2.0-dev4"
-    a, b, c = empty_members
-    for member in empty_members:
-        member.plan = released
-    populate(empty_members)
-    # Each kind of hooks hands over to each kind.
-    steps = [(PLAN, c, c), (PLAN, b, a), (PLAN, a, b), (released, c, a), (released, b, c), (released, a, b)]
-    for number, (plan, replaced, leader) in enumerate(steps):
-        replaced.stop()
-        for name in ("var", "static"):
-            shutil.rmtree(replaced.folder / name)
-        replaced.plan = plan
-        replaced.configure()
-        replaced.start()
-        replaced.wait_for_health(0)
-        elect(leader, *(member for member in empty_members if member is not leader))
-        insert(leader, str(number))
-    b.run("DROP ROLE pg_habitat")
-    assert_rows(empty_members, "0 1 2 3 4 5 first")
-    assert not any(member.kept_copies for member in empty_members)
