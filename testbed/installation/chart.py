@@ -26,7 +26,6 @@ from testbed.installation.manifests import DEPLOY, INSTALL, RENDERS, Document, i
 from tools.chart import unset_values
 from tools.release.version import sync_version
 from webhook.common.manifests import installation
-from webhook.common.runtime.settings import ENVIRONMENT_PREFIX, flag
 from webhook.diagnosis.explain.entries import KINDS
 
 CHART = DEPLOY / "chart"
@@ -144,21 +143,6 @@ def pods(objects: Iterable[Document]) -> dict[str, Document]:
 def container(objects: Iterable[Document], deployment: str) -> Document:
     [only_container] = pods(objects)[deployment]["containers"]
     return only_container
-
-
-def variables(role: Document) -> dict[str, str]:
-    """Return the environment of a role's container."""
-    return {variable["name"]: variable["value"] for variable in role.get("env", ())}
-
-
-def command_line(role: Document) -> list[str]:
-    """Return the args of a role's container, with the settings of its environment as flags."""
-    command, *flags = role["args"]
-    for name, value in variables(role).items():
-        if name.startswith(ENVIRONMENT_PREFIX):
-            setting = flag(name.removeprefix(ENVIRONMENT_PREFIX).lower())
-            flags.insert(0, setting if value == "true" else f"{setting}={value}")
-    return [command, *flags]
 
 
 def images(objects: Iterable[Document]) -> list[str]:
