@@ -20,7 +20,6 @@ from testbed.controlplane.processes import ProcessError
 from testbed.controlplane.progress import Progress
 from testbed.demo.cluster.roles import Roles, start_controller, start_webhook
 from testbed.demo.cluster.target import CAN_SIMULATE_SUPERVISORS, DEMO_NAMESPACE, SYSTEM_NAMESPACE, Target, TargetError
-from testbed.installation.chart import command_line
 from testbed.installation.manifests import Document, as_text, install, named
 from testbed.installation.mount import mounted
 from testbed.installation.rights import (
@@ -137,7 +136,7 @@ def _pod_spec(deployment: str) -> dict[str, Any]:
 
 def _arguments(deployment: str) -> list[str]:
     """Return the flags of a role in deploy/install.yaml, and the flag for the shared ring."""
-    return [*command_line(_pod_spec(deployment)["containers"][0])[1:], _SHARED_RING_FLAG]
+    return [*_pod_spec(deployment)["containers"][0]["args"][1:], _SHARED_RING_FLAG]
 
 
 def _with_shared_ring(documents: list[Document]) -> list[Document]:
