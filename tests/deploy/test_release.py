@@ -3,8 +3,8 @@
 import re
 import shutil
 import subprocess
-import sysconfig
 import sys
+import sysconfig
 import zipfile
 from pathlib import Path
 
@@ -158,7 +158,8 @@ def test_notes_suit_new_and_existing_installations(released: Path) -> None:
     assert f"To upgrade, follow [Upgrade, roll back, or uninstall]({page})" in notes
     assert "[cosign](https://docs.sigstore.dev/) 3 or newer" in notes
     [wheel] = released.glob("*.whl")
-    assert f"$ pipx install --python python{sysconfig.get_python_version()} {SOURCE}/releases/download/v{VERSION}/{wheel.name}\n" in notes
+    python = f"python{sysconfig.get_python_version()}"
+    assert f"$ pipx install --python {python} {SOURCE}/releases/download/v{VERSION}/{wheel.name}\n" in notes
 
 
 def test_manual_verifies_a_signature_as_the_notes_do_and_for_the_workflow_that_signs(released: Path) -> None:
