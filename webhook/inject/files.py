@@ -8,6 +8,7 @@ Files are copied, because the Supervisor changes their owner, which is not possi
 from collections.abc import Mapping
 from typing import Any
 
+from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.keys import PREFIX, SERVICE_USER, USER_TOML
 from webhook.common.objects.raw import mapping, sequence
 from webhook.common.objects.volumes import data_folder
@@ -28,6 +29,7 @@ CONFIG_VOLUME = "habitat-config"
 CONFIG_COPY_VOLUME = "habitat-config-copy"
 """Only pods with `config-update: rollout` have this volume."""
 FILES_VOLUME = "habitat-files-source"
+_DATA_VOLUME = "habitat-data"
 _CONFIG_ITEMS = [{"key": USER_TOML, "path": USER_TOML}]
 
 
@@ -51,8 +53,7 @@ def prepare(
         storage.add_mount(COPIER, f"/hab/svc/{service}/files")
     data = data_folder(service)
     if options.data_claim:
-        storage.add_volume("habitat-data", {"persistentVolumeClaim": {"claimName": options.data_claim}})
-        storage.add_mount("habitat-data", data)
+        storage.add_mount(_claim_volume(options.data_claim, pod, storage, collector), data)
     elif options.data_volume:
         names = [
             str(volume.get("name")) for volume in sequence(mapping(pod, "spec"), "volumes") if isinstance(volume, dict)
@@ -62,6 +63,22 @@ def prepare(
             allowed = list_names(sorted({*names, *claims})) or "none"
             collector.add_problem(PREFIX + "data-volume", what, f"volumes of the pod: {allowed}")
         storage.add_mount(options.data_volume, data)
+
+
+def _claim_volume(claim: str, pod: Mapping[str, Any], storage: Storage, collector: ProblemCollector) -> str:
+    """Return the name of the pod's writable volume for a claim, and add one if there is none.
+
+    Before Kubernetes 1.35, a pod with two volumes for one claim can wait forever for its mounts
+    (https://github.com/kubernetes/kubernetes/issues/127004).
+    """
+    sources = {v.get("name"): mapping(v, "persistentVolumeClaim") for v in sequence(mapping(pod, "spec"), "volumes")}
+    own = [name for name, source in sources.items() if source.get("claimName") == claim]
+    if writable := [str(name) for name in own if not sources[name].get("readOnly")]:
+        return _DATA_VOLUME if _DATA_VOLUME in writable else writable[0]
+    if own and _DATA_VOLUME not in own:
+        collector.advise(PodWarning.CLAIM_NAMED_TWICE)
+    storage.add_volume(_DATA_VOLUME, {"persistentVolumeClaim": {"claimName": claim}})
+    return _DATA_VOLUME
 
 
 def _copies_once(options: Options) -> bool:

@@ -15,7 +15,11 @@ from webhook.common.text import closest_match, pluralize, quote_value
 _CODES = {kind.code.lower(): kind.code for kind in (*ApplyWarning, *PodWarning, *FileWarning, *RingCode, *Cause)}
 """The last two kinds are what `status` would report about the other objects in the files."""
 
-_HARMLESS = (FileWarning.COMMENTS_LOST.code, PodWarning.SUPERVISOR_UPDATES_ITSELF.code)
+_HARMLESS = (
+    FileWarning.COMMENTS_LOST.code,
+    PodWarning.SUPERVISOR_UPDATES_ITSELF.code,
+    PodWarning.CLAIM_NAMED_TWICE.code,
+)
 
 
 def parse_codes(words: Iterable[str]) -> frozenset[str]:

@@ -198,6 +198,14 @@ class PodWarning(WarningKind, Enum):
         "DataNotWritable",
         "fsGroup {group}: the service runs as group {user} and may not be able to write its data: set fsGroup: {user}",
     )
+    CLAIM_NAMED_TWICE = (
+        "ClaimNamedTwice",
+        "habitat.sh/data-claim needs a second volume for its PVC, so the pod may hang: move readOnly to your mounts",
+        (
+            "Your own volume for the PVC is read-only, so the service cannot use it. Before Kubernetes 1.35, a pod "
+            "with two volumes for one PVC can stay in `ContainerCreating`. This warning does not fail `inject --strict`."
+        ),
+    )
     EVICTION_BLOCKED = (
         "EvictionBlocked",
         "safe-to-evict-local-volumes lacks injected emptyDirs, so the cluster autoscaler may keep the node",
