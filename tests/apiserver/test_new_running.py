@@ -239,7 +239,7 @@ def test_selector_label_stays_once_a_manifest_has_had_it(owner, way):
     assert (parse_yaml_stream(result.stdout), "lacks" in selector_notes(result)) == (documents, False)
 
 
-@pytest.mark.parametrize("manager", ["kubectl-create", "helm", "helm-controller", "Terraform"])
+@pytest.mark.parametrize("manager", ["kubectl-create", "helm", "helm-controller", "Terraform", "HashiCorp"])
 def test_selector_label_of_a_manifest_that_was_sent_without_an_apply_stays(owner, manager):
     documents = owner.new(*LINES["web"])
     documents[1]["spec"]["selector"]["track"] = "stable"
@@ -247,7 +247,9 @@ def test_selector_label_of_a_manifest_that_was_sent_without_an_apply_stays(owner
     assert owner.new(*LINES["web"])[1]["spec"]["selector"] == {"app": "web", "track": "stable"}
 
 
-@pytest.mark.parametrize(("manager", "stays"), [("helm", True), ("Terraform", True), ("OpenAPI-Generator", False)])
+@pytest.mark.parametrize(
+    ("manager", "stays"), [("helm", True), ("Terraform", True), ("HashiCorp", True), ("OpenAPI-Generator", False)]
+)
 def test_selector_label_stays_after_a_tool_with_manifests_has_taken_over_from_kubectl(owner, manager, stays):
     owner.send(owner.new(*LINES["web"]))
     patch = '{"spec": {"selector": {"track": "stable"}}}'

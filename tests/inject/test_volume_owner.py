@@ -98,11 +98,14 @@ def test_supervisor_starts_although_a_program_fails(broken, tmp_path):
     assert run([], tmp_path, broken) == ["sup"]
 
 
-def with_both(marker="true", mount=(), sidecar=None, shared="own", **security):
+TERRAFORM = {"automountServiceAccountToken": True, "enableServiceLinks": True, "shareProcessNamespace": False}
+
+
+def with_both(marker="true", mount=(), sidecar=None, shared="own", fields=(), **security):
     """Return a pod that names its volume in habitat.sh/data-volume, and also mounts it."""
     own = {"name": "own", "mountPath": "/hab/svc/ledger/data", "mountPropagation": "None"} | dict(mount)
     volumes = [{"name": name, "persistentVolumeClaim": {"claimName": name}} for name in ("own", "other")]
-    spec = {"volumes": volumes, "securityContext": security}
+    spec = {"volumes": volumes, "securityContext": security} | dict(fields)
     mounts = [{key: value for key, value in own.items() if value}]
     pod = a_pod(with_redis(service="ledger", data_volume="own"), spec=spec, volumeMounts=mounts)
     pod["metadata"]["annotations"][RECOMMENDED] = marker
@@ -125,6 +128,14 @@ def with_both(marker="true", mount=(), sidecar=None, shared="own", **security):
         ({"sidecar": "containers", "shared": "other"}, True),
         ({"sidecar": "containers"}, False),
         ({"sidecar": "initContainers"}, False),
+        ({"fields": TERRAFORM}, False),
+        ({"fields": TERRAFORM | {"automountServiceAccountToken": False}}, False),
+        ({"fields": {"automountServiceAccountToken": False, "enableServiceLinks": True}}, True),
+        ({"fields": {"shareProcessNamespace": True}}, True),
+        ({"marker": "private-files", "fields": TERRAFORM}, True),
+        ({"marker": "private-files", "mount": {"mountPropagation": None}}, True),
+        ({"marker": "private-files", "fsGroup": 42}, False),
+        ({"marker": "private-files", "sidecar": "containers"}, False),
     ],
     ids=str,
 )

@@ -7,9 +7,9 @@ init container, because that would need its own resources, securityContext, and 
 from collections.abc import Mapping
 from typing import Any
 
-from webhook.common.names.keys import RECOMMENDED
+from webhook.common.names.keys import PRIVATE_FILES, RECOMMENDED, RECOMMENDED_VALUES
 from webhook.common.objects.raw import annotations_of, containers_of, mapping, sequence
-from webhook.common.objects.volumes import data_folder, private_data_mount, var_folder
+from webhook.common.objects.volumes import data_folder, var_folder
 from webhook.inject.annotations.spec import SupervisorSpec
 from webhook.inject.filesystem import identity_of
 from webhook.inject.pod_data import is_known_database
@@ -18,6 +18,7 @@ from webhook.inject.scripts import Script
 from webhook.inject.volumes import Storage
 
 _SCRIPT, _PRIVATE_SCRIPT = Script("launch-own-volume.sh"), Script("launch-private-files.sh")
+_ALWAYS_FROM_TERRAFORM = ("automountServiceAccountToken", "shareProcessNamespace")
 
 Fields = Mapping[str, Any]
 
@@ -32,18 +33,31 @@ def step(pod: Fields, container: Fields, spec: SupervisorSpec, storage: Storage)
 
 
 def _keeps_files_private(pod: Fields, container: Fields, spec: SupervisorSpec, storage: Storage) -> bool:
-    """Return whether the pod has the mount that asks to undo fsGroup, and nothing in it needs the group's access."""
-    name = spec.options.data_volume
-    if not name or storage.user_mounts.get(data_folder(spec.service)) != private_data_mount(name, spec.service):
+    """Return whether the pod has the marker that asks to undo fsGroup, and nothing in it needs the group's access."""
+    if annotations_of(pod)[RECOMMENDED] != PRIVATE_FILES and not _has_first_marker(pod, spec, storage):
         return False
+    name = {**storage.mounts, **storage.user_mounts}[data_folder(spec.service)].get("name")
     others = [mount for each in containers_of(pod) if each is not container for mount in sequence(each, "volumeMounts")]
     has_own_group = mapping(mapping(pod, "spec"), "securityContext").get("fsGroup") is not None
     return not has_own_group and all(mount.get("name") != name for mount in others)
 
 
+def _has_first_marker(pod: Fields, spec: SupervisorSpec, storage: Storage) -> bool:
+    """Return whether the pod has the mount that `new` of 0.11.0 has printed for private files.
+
+    Terraform gives every mount that `mountPropagation`. It also gives every pod two fields that neither `new` nor the
+    API server sets (hashicorp/terraform-provider-kubernetes 3.6.0: `expandContainerVolumeMounts` in
+    kubernetes/structures_container.go, and `expandPodSpec` in kubernetes/structures_pod.go).
+    """
+    folder, pod_spec = data_folder(spec.service), mapping(pod, "spec")
+    marker = {"name": spec.options.data_volume, "mountPath": folder, "mountPropagation": "None"}
+    is_from_terraform = all(pod_spec.get(name) is not None for name in _ALWAYS_FROM_TERRAFORM)
+    return storage.user_mounts.get(folder) == marker and not is_from_terraform
+
+
 def _folders(pod: Fields, container: Fields, service: str, storage: Storage) -> list[str]:
     """Return the folders to give away. Known databases have the marker for other reasons."""
-    if annotations_of(pod).get(RECOMMENDED) != "true" or is_known_database(service):
+    if annotations_of(pod).get(RECOMMENDED) not in RECOMMENDED_VALUES or is_known_database(service):
         return []
     if not (identity_of(mapping(pod, "spec"), container).root and can_change_user(container)):
         return []

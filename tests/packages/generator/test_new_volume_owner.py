@@ -99,10 +99,19 @@ def test_package_that_is_known_to_fail_gets_a_note_until_its_volume_is_prepared(
 def test_files_stay_private_if_a_hook_closes_the_new_volume_to_the_group(hook, has_step, new, api):
     first = new("acme/ledger", STORAGE, template=f"\n{hook}").apply(api)
     assert (is_prepared(first), "g=o" in inject(first.text).stdout) == (True, has_step)
+    assert ("recommended: private-files" in first.text, "mountPropagation" in first.text) == (has_step, False)
     assert new("acme/ledger", STORAGE, template=f"\n{hook}").text == first.text
 
 
 @pytest.mark.parametrize("templates", [(DATA, CLOSING), (CLOSING, DATA)])
-def test_running_workload_keeps_its_kind_of_mount(templates, new, api):
+def test_running_workload_keeps_its_marker(templates, new, api):
     first = new("acme/ledger", STORAGE, template=templates[0]).apply(api)
     assert new("acme/ledger", STORAGE, template=templates[1]).text == first.text
+
+
+def test_mount_of_var_is_recognized_as_terraform_writes_it(new, api):
+    running = new("core/rabbitmq", STORAGE, "--keep-var").apply(api)
+    for mount in running.container["volumeMounts"]:
+        mount["mountPropagation"] = "None"
+    assert "would start empty" in new("core/rabbitmq", STORAGE, "--no-keep-var").notes
+    assert new("core/rabbitmq", STORAGE, "--keep-var").spec == running.spec

@@ -28,6 +28,9 @@ SWITCHOVER_REFUSED = PREFIX + "switchover-refused"
 
 RECOMMENDED = "new.habitat.sh/recommended"
 """Marks the pods of a workload to which `habitat-webhook new` has given the defaults for new workloads."""
+PRIVATE_FILES = "private-files"
+"""The value that RECOMMENDED has instead of "true" if the service's private files must also stay private."""
+RECOMMENDED_VALUES = ("true", PRIVATE_FILES)
 
 EVICTABLE_VOLUMES = "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"
 """The only annotation of another project that the webhook adds to pods."""

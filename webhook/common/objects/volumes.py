@@ -23,14 +23,6 @@ def var_folder(service: str) -> str:
     return f"/hab/svc/{service}/var"
 
 
-def private_data_mount(volume: str, service: str) -> dict[str, str]:
-    """Return the mount of a data volume with which a manifest asks that private files stay private in spite of fsGroup.
-
-    `mountPropagation` has its default. It tells this mount from one that a user has written, whose pods do not change.
-    """
-    return {"name": volume, "mountPath": data_folder(service), "mountPropagation": "None"}
-
-
 def outlives_pod(pod: Mapping[str, Any], container: Mapping[str, Any], folder: str) -> bool:
     """Return whether a folder of a container is on a persistent volume."""
     mount = mount_containing(container, folder)

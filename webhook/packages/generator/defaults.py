@@ -36,7 +36,7 @@ from webhook.packages.generator.resources import choose_resources
 from webhook.packages.generator.setting_paths import Settings, split_path
 from webhook.packages.generator.settings import check_data_format, with_settings
 from webhook.packages.generator.var_folder import keeps_var
-from webhook.packages.generator.volume_owner import mounts_data, prepares_volume
+from webhook.packages.generator.volume_owner import keeps_files_private, prepares_volume
 from webhook.packages.hooks import hook_files
 from webhook.packages.images.habitat.description import DEFAULT_SHUTDOWN_SECONDS, Description, referenced_settings
 
@@ -97,7 +97,7 @@ def complete(
     is_new = existing.is_new or flags.takes_new_defaults
     is_prepared = prepares_volume(description, workload, existing, is_new=is_new)
     workload = replace(workload, prepares_volume=is_prepared)
-    return description, replace(workload, mounts_data=mounts_data(description, workload, existing))
+    return description, replace(workload, keeps_files_private=keeps_files_private(description, workload, existing))
 
 
 def _check_replaceable(flags: WorkloadOptions, running: StoredWorkload) -> None:

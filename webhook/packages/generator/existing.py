@@ -6,7 +6,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any, Self
 
-from webhook.common.names.keys import PREFIX, RECOMMENDED
+from webhook.common.names.keys import PREFIX, RECOMMENDED, RECOMMENDED_VALUES
 from webhook.common.objects.raw import annotations_of, mapping, sequence, string
 from webhook.common.plans.members import MEMBERS_VARIABLE
 from webhook.inject import uninject
@@ -16,8 +16,12 @@ from webhook.packages.generator.fields import SELECTOR, FieldPath, Fields, split
 _LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 _WITHOUT_MANIFEST = ("kubectl-set", "kubectl-patch", "kubectl-edit", "kubectl-expose", "rollouts-controller")
 """These field managers set a selector without a manifest. Any other one, such as Helm, may have sent one."""
-_WITH_MANIFEST = ("helm", "helm-controller", "Terraform")
-"""These are known to send one, without an apply. An unknown manager may be a script that switches the selector."""
+_WITH_MANIFEST = ("helm", "helm-controller", "Terraform", "HashiCorp")
+"""These are known to send one, without an apply. An unknown manager may be a script that switches the selector.
+
+Terraform's `kubernetes_service_v1` names no manager, so the API server takes the first word of its user agent
+(hashicorp/terraform-provider-kubernetes, kubernetes/provider.go).
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -137,7 +141,7 @@ class StoredWorkload(StoredObject):
     @property
     def has_recommended(self) -> bool:
         """Whether it has the presets for new workloads."""
-        return annotations_of(self.template).get(RECOMMENDED) == "true"
+        return annotations_of(self.template).get(RECOMMENDED) in RECOMMENDED_VALUES
 
     @property
     def storage(self) -> str:

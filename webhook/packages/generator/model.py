@@ -101,8 +101,8 @@ class WorkloadOptions:
     """Whether the volume also has the service's folder var."""
     prepares_volume: bool = False
     """Whether the pods get the marker for which the webhook gives an empty volume to the service's user."""
-    mounts_data: bool = False
-    """Whether the manifest also mounts the volume itself, so that private files stay private."""
+    keeps_files_private: bool = False
+    """Whether that marker also asks that private files stay private."""
     gateway_auth: str = ""
     shutdown_timeout: int | None = None
     """The seconds to stop that the package asks for, unless the running workload has its own time."""

@@ -8,7 +8,6 @@ from webhook.common.names.keys import HOOKS_FOLDER
 from webhook.common.plans.model import FILES_FOLDER
 from webhook.packages.generator.model import WorkloadOptions
 from webhook.packages.generator.var_folder import var_mount
-from webhook.packages.generator.volume_owner import data_mount
 from webhook.packages.hooks import hook_files
 from webhook.packages.images.habitat.description import Description
 
@@ -27,11 +26,8 @@ def mount_lines(description: Description, workload: WorkloadOptions) -> Iterator
     if workload.setup.hooks:
         reason = "the Supervisor uses these hooks instead of the package's"
         yield f"          args: [--config-from={HOOKS_FOLDER}]  # {reason}"
-    if volumes or workload.keeps_var or workload.mounts_data:
+    if volumes or workload.keeps_var:
         yield "          volumeMounts:"
-    if workload.mounts_data:
-        yield "            # With this mount, private files stay private, although fsGroup opens them to the group."
-        yield f"            - {flow_text(data_mount(description))}"
     if workload.keeps_var:
         yield f"            - {flow_text(var_mount(description))}  # the volume also keeps this folder"
     for folder, volume in volumes.items():

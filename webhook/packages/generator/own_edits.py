@@ -113,7 +113,8 @@ def _command_fields(
     yield from (REPLICAS, (*container, "image"), CONFIG)  # `settings` has merged the configuration.
     yield from ((*POD, "initContainers", name) for name in ("remove-lost-found", "wait-for-dns"))
     yield ("spec", "volumeClaimTemplates", "data", "spec", "resources")
-    if workload.declines_recommended and not workload.plan.presets:  # Such a plan has the marker only for its volume.
+    # A plan without presets has the marker only for its volume.
+    if workload.keeps_files_private or (workload.declines_recommended and not workload.plan.presets):
         yield (*ANNOTATIONS, RECOMMENDED)
     if workload.setup.hooks and not workload.own_hooks_volume:
         yield from ((*POD, "volumes", "hooks"), (*container, "volumeMounts", HOOKS_FOLDER))
@@ -138,7 +139,7 @@ def _command_fields(
         yield from ((*container, "readinessProbe", handler) for handler in PROBE_HANDLERS)
     elif is_printed_probe(mapping(running.container, "readinessProbe")):
         yield (*container, "readinessProbe")
-    if has_var_mount(description, running):
+    if has_var_mount(description, running) and not workload.keeps_var:
         yield (*container, "volumeMounts", var_mount(description)["mountPath"])
     yield from _password_fields(workload, running)
     if _changes_restricted(workload, live):

@@ -8,7 +8,7 @@ import rtoml
 from webhook.common.commands import command
 from webhook.common.manifests.scalars import render_scalar
 from webhook.common.manifests.write import entry_lines
-from webhook.common.names.keys import RECOMMENDED
+from webhook.common.names.keys import PRIVATE_FILES, RECOMMENDED
 from webhook.common.objects.image_reference import ImageReference, release_number
 from webhook.common.text import PROGRAM, escape_controls, truncate
 from webhook.packages.generator.maintenance import FENCED_AFTER, UNHEALTHY_AFTER
@@ -60,10 +60,7 @@ def annotation_lines(description: Description, workload: WorkloadOptions) -> Ite
     if workload.cluster:
         yield 'habitat.sh/resolve-members: "true"  # the pods can resolve the host names of each other'
         yield "habitat.sh/config-update: rollout  # a changed ConfigMap or Secret restarts no running member"
-    if workload.is_recommended:
-        yield f'{RECOMMENDED}: "true"  # the next run of `new` keeps the settings for a new workload'
-    elif workload.prepares_volume:
-        yield f'{RECOMMENDED}: "true"  # gives an empty volume to the service\'s user'
+    yield from _marker(workload)
     for name, text in workload.plan_annotations.items():
         yield from entry_lines(name, text, 0)
     if port := required_port(description, workload):
@@ -85,6 +82,15 @@ def annotation_lines(description: Description, workload: WorkloadOptions) -> Ite
         reason = "the Supervisor's gateway shows the configuration, so it needs a token"
         yield f"habitat.sh/gateway-auth: {render_scalar(workload.gateway_auth)}  # {reason}"
     yield from _config(description, workload)
+
+
+def _marker(workload: WorkloadOptions) -> Iterator[str]:
+    if workload.keeps_files_private:
+        yield f"{RECOMMENDED}: {PRIVATE_FILES}  # the service owns its volume, and its private files stay private"
+    elif workload.is_recommended:
+        yield f'{RECOMMENDED}: "true"  # the next run of `new` keeps the settings for a new workload'
+    elif workload.prepares_volume:
+        yield f'{RECOMMENDED}: "true"  # gives an empty volume to the service\'s user'
 
 
 def _restart_delay(workload: WorkloadOptions) -> Iterator[str]:

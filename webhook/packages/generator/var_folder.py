@@ -33,7 +33,10 @@ def keeps_var(description: Description, workload: WorkloadOptions, existing: Exi
 
 
 def has_var_mount(description: Description, running: StoredWorkload) -> bool:
-    return var_mount(description) in sequence(running.container, "volumeMounts")
+    """Return whether the workload has our mount, as we print it or as Terraform writes it."""
+    ours = var_mount(description)
+    forms = (ours, ours | {"mountPropagation": "None"})
+    return any(mount in forms for mount in sequence(running.container, "volumeMounts"))
 
 
 def _keeps_var_of_running(description: Description, workload: WorkloadOptions, running: StoredWorkload) -> bool:

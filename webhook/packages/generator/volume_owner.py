@@ -6,10 +6,9 @@ Without a volume, the service owns its folders `data` and `var`, and some hooks 
 from collections.abc import Iterator
 
 from webhook.common.findings.links import DOCS_URL
-from webhook.common.names.keys import RECOMMENDED
+from webhook.common.names.keys import PRIVATE_FILES, RECOMMENDED
 from webhook.common.objects.image_reference import ImageReference, release_number
-from webhook.common.objects.raw import sequence
-from webhook.common.objects.volumes import private_data_mount
+from webhook.common.objects.raw import annotations_of
 from webhook.common.plans.model import UNKNOWN_PLAN
 from webhook.packages.generator.existing import Existing
 from webhook.packages.generator.model import WorkloadOptions
@@ -36,18 +35,14 @@ def prepares_volume(description: Description, workload: WorkloadOptions, existin
     return running.kind == "Deployment" or (workload.keeps_var and not has_var_mount(description, running))
 
 
-def mounts_data(description: Description, workload: WorkloadOptions, existing: Existing) -> bool:
+def keeps_files_private(description: Description, workload: WorkloadOptions, existing: Existing) -> bool:
     """Ask for launch-private-files.sh if a service owns its new volume, and closes it to the group."""
     running = existing.workload
     if not workload.prepares_volume:
         return False
     if running and running.kind != "Deployment":
-        return data_mount(description) in sequence(running.container, "volumeMounts")
+        return annotations_of(running.template).get(RECOMMENDED) == PRIVATE_FILES
     return description.restricts_data_folder
-
-
-def data_mount(description: Description) -> dict[str, str]:
-    return private_data_mount("data", description.package.name)
 
 
 def owner_notes(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
