@@ -13,6 +13,7 @@ from tests.stored import SAMPLES
 __all__ = ["_empty_builder", "_fast_retries", "api", "cache", "depot", "new", "origins"]
 
 STORAGE = "--storage=1Gi"
+CLOSING = f"{DATA}\nchmod 700 {DATA}"
 
 
 @pytest.fixture
@@ -53,7 +54,8 @@ def test_generated_service_stays(again):
 
 
 @pytest.mark.parametrize(
-    ("commit", "template", "is_private"), [("f5b31fea", DATA, False), ("94aa2026", f"{DATA}\nchmod 700 {DATA}", True)]
+    ("commit", "template", "is_private"),
+    [("f5b31fea", DATA, False), ("94aa2026", CLOSING, True), ("2c198e69", CLOSING, True)],
 )
 def test_marked_volume_belongs_to_the_service(commit, template, is_private, again):
     injected = inject(again(commit, "acme/ledger", STORAGE, template=template).text).stdout
