@@ -5,6 +5,7 @@ shows neither the user of its image nor that of its package, so these checks ass
 The exception is a public plan that is known to run its service as root.
 """
 
+import stat
 from collections.abc import Iterator, Mapping
 from typing import Any
 
@@ -13,11 +14,11 @@ from webhook.common.findings.apply_warnings import ApplyWarning
 from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.findings.warning import kinds_of
 from webhook.common.names.keys import SERVICE_USER
-from webhook.common.objects.raw import containers_of, mapping, objects, sequence, string
-from webhook.common.objects.volumes import var_folder
+from webhook.common.objects.raw import mapping, objects, sequence, string
+from webhook.common.objects.volumes import PROJECTIONS, has_credentials, projected_modes, var_folder
 from webhook.common.text import truncate
 from webhook.inject import image_files
-from webhook.inject.filesystem import identity_of
+from webhook.inject.filesystem import identity_of, runs_only_as_root
 from webhook.inject.privileges import can_change_user, capabilities_in, has_capability
 from webhook.inject.volumes import mounts_by_path
 
@@ -25,11 +26,6 @@ Fields = Mapping[str, Any]
 
 _MAX_NAME_LENGTH = 24
 _TOKEN = "its ServiceAccount's token"  # noqa: S105 -- a part of a message
-_PROJECTIONS = ("secret", "configMap", "downwardAPI", "projected")
-"""The kinds of volumes whose files the kubelet writes, with the modes that the manifest names."""
-
-_CREDENTIALS = ("serviceAccountToken", "clusterTrustBundle", "podCertificate")
-"""The projected sources whose mode the kubelet lowers if it knows their owner (testbed/supervisor.md#users)."""
 
 _FOR_THE_SUPERVISOR = frozenset({"CHOWN", "DAC_OVERRIDE", "FOWNER", "FSETID", "KILL", "SETGID", "SETUID"})
 """The capabilities that a pod adds back after it has dropped all, so that the Supervisor can change the user."""
@@ -68,20 +64,14 @@ def _check_private_files(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]
     """Find files that only root can read. Any fsGroup lets its members read them, which `_check_groups` judges."""
     if _changes_user(reviewed) and mapping(_pod_spec(reviewed), "securityContext").get("fsGroup") is None:
         spec = _pod_spec(reviewed)
-        if files := _private_files(spec, reviewed.injected_container, has_owner=_runs_only_as_root(spec)):
+        if files := _private_files(spec, reviewed.injected_container, has_owner=runs_only_as_root(spec)):
             yield {"files": files}
-
-
-def _runs_only_as_root(spec: Fields) -> bool:
-    """Return whether all containers name the user 0, which the kubelet then makes the owner of credentials."""
-    containers = (container for container in containers_of({"spec": spec}) if isinstance(container, dict))
-    return all(identity_of(spec, container).user == 0 for container in containers)
 
 
 def _needs_fs_group(spec: Fields, container: Fields) -> bool:
     """Return whether the container has private files, or storage whose permissions the manifest does not show."""
     has_storage = any(
-        len(volume) > 1 and volume.keys().isdisjoint((*_PROJECTIONS, "emptyDir", "image"))
+        len(volume) > 1 and volume.keys().isdisjoint((*PROJECTIONS, "emptyDir", "image"))
         for volume in _mounted_volumes(spec, container)
     )
     return has_storage or bool(_private_files(spec, container, has_owner=True))
@@ -97,21 +87,9 @@ def _mounted_volumes(spec: Fields, container: Fields) -> Iterator[Fields]:
 def _private_files(spec: Fields, container: Fields, *, has_owner: bool) -> str:
     """Describe the first mounted files that other users cannot read, or return "" if there are none."""
     for volume in _mounted_volumes(spec, container):
-        if any(_is_private(mapping(volume, kind), has_owner=has_owner) for kind in _PROJECTIONS if kind in volume):
+        if (has_owner and has_credentials(volume)) or any(not mode & stat.S_IROTH for mode in projected_modes(volume)):
             return f"the volume {truncate(string(volume, 'name'), _MAX_NAME_LENGTH)}"
     return _TOKEN if has_owner and spec.get("automountServiceAccountToken") is not False else ""
-
-
-def _is_private(projection: Fields, *, has_owner: bool) -> bool:
-    """Return whether a volume has a file that only another user than the service's can read."""
-    sources = objects(projection, "sources")
-    if has_owner and any(kind in source for source in sources for kind in _CREDENTIALS):
-        return True
-    parts = [mapping(source, kind) for source in sources for kind in source] or [projection]
-    items = (item for part in parts for item in objects(part, "items") or [{}])
-    foreign = (item for item in items if item.get("user", projection.get("defaultUser")) != SERVICE_USER)
-    modes = (item.get("mode", projection.get("defaultMode")) for item in foreign)
-    return any(isinstance(mode, int) and not mode & 0o004 for mode in modes)
 
 
 def _check_capabilities(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
@@ -156,7 +134,7 @@ def _check_parent_of_mounts(reviewed: ReviewedWorkload) -> Iterator[dict[str, An
     is_root = identity_of(spec, reviewed.container).root
     is_affected = _changes_user(reviewed) if is_root else not image_files.creates_parents(mounts)
     volumes = _mounted_volumes(spec, {"volumeMounts": below})
-    if is_affected and any(volume.keys().isdisjoint((*_PROJECTIONS, "image")) for volume in volumes):
+    if is_affected and any(volume.keys().isdisjoint((*PROJECTIONS, "image")) for volume in volumes):
         yield {}
 
 

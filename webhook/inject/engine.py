@@ -15,6 +15,7 @@ from webhook.inject import (
     eviction,
     files,
     filesystem,
+    fs_group,
     gateway,
     image_files,
     indirect_values,
@@ -366,9 +367,13 @@ class _Injection:
         probes.write(patch, target, new_probes)
         lifecycle.write(patch, target, self.spec, spec, shell, collector, as_command=self.earlier.avoids_sleep_action)
         volumes.write(patch, target, self.spec, storage, collector, size_limit=settings.empty_dir_size_limit)
-        filesystem.write_fs_group(patch, identity, spec, self.spec)
+        first = fs_group.write(
+            patch, self.spec, container, spec, storage, collector, shell=shell.path, settings=settings
+        )
         membership.write_labels(patch, self.metadata, membership.desired_labels(spec), collector)
-        init_containers.write(patch, self.spec, target, [*filter(None, (copier, copy.container))], collector)
+        init_containers.write(
+            patch, self.spec, target, [*filter(None, (copier, copy.container))], collector, first=first
+        )
         if spec.options.resolve_members == "true":
             member_dns.write(patch, self.spec, self.context, collector)
         check_pod(self.spec, spec.options.discovery, collector, is_sidecar=target.native_sidecar)

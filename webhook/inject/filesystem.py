@@ -10,7 +10,7 @@ These rules follow from observations (testbed/supervisor.md#users):
 | user and group both not 0, or the image's own user 42 | the same, and HOME in a writable folder |
 | not root, with a mount below /hab/svc/<service> | that folder, which the runtime would create for root |
 | not root, with a mount below /hab/sup/default | the same there |
-| a volume for data, or a group that is not 0 | fsGroup, unless the pod sets it |
+| a volume for data, or a group that is not 0 | a group for the volumes, which `fs_group.py` adds |
 """
 
 from collections.abc import Mapping
@@ -18,13 +18,12 @@ from typing import Any, NamedTuple
 
 from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.keys import PREFIX, SERVICE_USER
-from webhook.common.objects.raw import mapping, sequence
+from webhook.common.objects.raw import containers_of, mapping, sequence
 from webhook.common.objects.volumes import READ_ONLY_KINDS, data_folder
 from webhook.common.text import quote_value
 from webhook.inject.annotations.container import Mounts
 from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.annotations.spec import KEY_CACHE, SupervisorSpec
-from webhook.inject.patch import Patch
 from webhook.inject.privileges import can_change_user, capabilities_in
 from webhook.inject.target import Target
 from webhook.inject.volumes import Storage, normalize_path
@@ -83,6 +82,12 @@ def identity_of(spec: Mapping[str, Any], container: Mapping[str, Any]) -> Identi
     return Identity(user, group, root, container_security.get("readOnlyRootFilesystem") is True)
 
 
+def runs_only_as_root(spec: Mapping[str, Any]) -> bool:
+    """Return whether all containers name the user 0, which the kubelet then makes the owner of credentials."""
+    containers = (container for container in containers_of({"spec": spec}) if isinstance(container, dict))
+    return all(identity_of(spec, container).user == 0 for container in containers)
+
+
 def prepare(
     identity: Identity, service: str, storage: Storage, *, has_copy: bool = False, has_launch_script: bool = False
 ) -> str | None:
@@ -109,17 +114,6 @@ def prepare(
         storage.add_empty_dir("habitat-sup", "/hab/sup")
     # For users other than root, the key cache is in HOME (testbed/supervisor.md#command-line).
     return _HOME if identity.needs_all_volumes else None
-
-
-def write_fs_group(patch: Patch, identity: Identity, spec: SupervisorSpec, pod_spec: Mapping[str, Any]) -> None:
-    """Set fsGroup if the pod needs one and has none."""
-    security = mapping(pod_spec, "securityContext")
-    needed = identity.has_other_group or spec.options.data_claim or spec.options.data_volume
-    if needed and security.get("fsGroup") is None:
-        fields: dict[str, Any] = {"fsGroup": identity.group if identity.has_other_group else SERVICE_USER}
-        if security.get("fsGroupChangePolicy") is None:  # By default, each start visits every file of a claim.
-            fields["fsGroupChangePolicy"] = "OnRootMismatch"
-        patch.update(pod_spec, "/spec", "securityContext", fields)
 
 
 def check_mounts(

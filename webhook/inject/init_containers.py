@@ -26,7 +26,7 @@ Fields = Mapping[str, Any]
 
 
 def build(name: str, target: Fields, command: list[str], security: Fields, mounts: Sequence[Fields]) -> dict[str, Any]:
-    """Return an init container. Each of its mounts must be at the path /VOLUME."""
+    """Return an init container. Each of its mounts must be at a path that begins with /habitat-."""
     container = {
         "name": name,
         "image": target.get("image", ""),
@@ -44,20 +44,32 @@ def is_injected_mount(mount: Fields) -> bool:
 
 
 def write(
-    patch: Patch, pod_spec: Fields, target: Target, containers: Sequence[Fields], collector: ProblemCollector
+    patch: Patch,
+    pod_spec: Fields,
+    target: Target,
+    containers: Sequence[Fields],
+    collector: ProblemCollector,
+    *,
+    first: Fields | None,
 ) -> None:
-    """Add the containers that the pod does not have yet, and report those whose name is taken."""
+    """Add the containers that the pod does not have yet, and report those whose name is taken.
+
+    `first` runs before the user's init containers, too.
+    """
     existing = {container.get("name"): container for container in sequence(pod_spec, "initContainers")}
     missing = []
-    for container in containers:
+    for container in filter(None, (first, *containers)):
         name = container["name"]
         if name not in existing:
             missing.append(container)
         elif not covers(existing[name], container):
             allowed = "rename it: the webhook needs the name"
             collector.add_problem("spec.initContainers", f"a container is already named {name}", allowed)
+    leading = missing.pop(0) if existing and missing and missing[0] is first else None
     if target.native_sidecar:  # The files must exist before the sidecar starts.
         for container in reversed(missing):
             patch.insert(target.path, container)
     else:
         patch.append(pod_spec, "/spec", "initContainers", missing)
+    if leading:
+        patch.insert("/spec/initContainers/0", leading)

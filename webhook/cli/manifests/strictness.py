@@ -19,6 +19,7 @@ _HARMLESS = (
     FileWarning.COMMENTS_LOST.code,
     PodWarning.SUPERVISOR_UPDATES_ITSELF.code,
     PodWarning.CLAIM_NAMED_TWICE.code,
+    PodWarning.KEY_OPENED_TO_GROUP.code,
 )
 
 

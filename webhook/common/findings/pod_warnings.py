@@ -198,12 +198,21 @@ class PodWarning(WarningKind, Enum):
         "DataNotWritable",
         "fsGroup {group}: the service runs as group {user} and may not be able to write its data: set fsGroup: {user}",
     )
+    KEY_OPENED_TO_GROUP = (
+        "KeyOpenedToGroup",
+        "the injected fsGroup opens the volume {volume} to the group, so OpenSSH refuses its keys: use a copy",
+        (
+            "A container that runs as root finds mode 0440 instead of 0400. Let it [copy the "
+            "key](data-volumes.md#private-keys-of-other-containers). This warning does not fail `inject --strict`."
+        ),
+    )
     CLAIM_NAMED_TWICE = (
         "ClaimNamedTwice",
         "habitat.sh/data-claim needs a second volume for its PVC, so the pod may hang: move readOnly to your mounts",
         (
             "Your own volume for the PVC is read-only, so the service cannot use it. Before Kubernetes 1.35, a pod "
-            "with two volumes for one PVC can stay in `ContainerCreating`. This warning does not fail `inject --strict`."
+            "with two volumes for one PVC can stay in `ContainerCreating`. This warning does not fail "
+            "`inject --strict`."
         ),
     )
     EVICTION_BLOCKED = (

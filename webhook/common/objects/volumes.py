@@ -4,11 +4,16 @@ import posixpath
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from webhook.common.objects.raw import mapping, sequence, string
+from webhook.common.names.keys import SERVICE_USER
+from webhook.common.objects.raw import mapping, objects, sequence, string
 
-READ_ONLY_KINDS = ("configMap", "secret", "downwardAPI", "projected", "image")
+PROJECTIONS = ("configMap", "secret", "downwardAPI", "projected")
+"""The kinds of volumes whose files the kubelet writes, with the modes that the manifest names."""
+
+READ_ONLY_KINDS = (*PROJECTIONS, "image")
 """The kubelet mounts these volumes read-only, whatever the mount says."""
 
+_CREDENTIALS = ("serviceAccountToken", "clusterTrustBundle", "podCertificate")
 _EPHEMERAL = ("emptyDir", "ephemeral", "gitRepo", *READ_ONLY_KINDS)
 _CLAIM_TEMPLATE: Mapping[str, Any] = {"name": "", "persistentVolumeClaim": {}}
 
@@ -21,6 +26,21 @@ def data_folder(service: str) -> str:
 def var_folder(service: str) -> str:
     """Return the folder that Habitat gives a service for logs and other files that change. Some keep data there."""
     return f"/hab/svc/{service}/var"
+
+
+def projected_modes(volume: Mapping[str, Any]) -> Iterator[int]:
+    """Yield each mode that a volume names for a file that does not belong to the service's user."""
+    for projection in (mapping(volume, kind) for kind in PROJECTIONS if kind in volume):
+        parts = [mapping(source, kind) for source in objects(projection, "sources") for kind in source] or [projection]
+        for item in (item for part in parts for item in objects(part, "items") or [{}]):
+            mode = item.get("mode", projection.get("defaultMode"))
+            if isinstance(mode, int) and item.get("user", projection.get("defaultUser")) != SERVICE_USER:
+                yield mode
+
+
+def has_credentials(volume: Mapping[str, Any]) -> bool:
+    """Return whether the kubelet lowers a volume's modes if it knows the owner (testbed/supervisor.md#users)."""
+    return any(kind in source for source in objects(mapping(volume, "projected"), "sources") for kind in _CREDENTIALS)
 
 
 def outlives_pod(pod: Mapping[str, Any], container: Mapping[str, Any], folder: str) -> bool:

@@ -41,7 +41,7 @@ def injected_parts(pod: Pod, container: str) -> Lines:
         "init container": [
             f"{c['name']} ({c['image']})" for c in _added_items(pod["spec"], original["spec"], "initContainers")
         ],
-        "pod": [*_describe_fs_group(pod, original), *(f"DNS search domain {domain}" for domain in searches)],
+        "pod": [*_describe_groups(pod, original), *(f"DNS search domain {domain}" for domain in searches)],
         "labels": [f"{key}={value}" for key, value in labels.items() if key not in before],
     }
 
@@ -108,6 +108,6 @@ def _describe_volume(name: str, volumes: Mapping[str, Any]) -> str:
     return f"emptyDir {name}" if "emptyDir" in volume else f"volume {name}"
 
 
-def _describe_fs_group(pod: Pod, original: Pod) -> list[str]:
-    new, old = (mapping(version["spec"], "securityContext").get("fsGroup") for version in (pod, original))
-    return [f"fsGroup {new}"] if new != old else []
+def _describe_groups(pod: Pod, original: Pod) -> list[str]:
+    new, old = (mapping(version["spec"], "securityContext") for version in (pod, original))
+    return [f"{name} {new.get(name)}" for name in ("fsGroup", "supplementalGroups") if new.get(name) != old.get(name)]

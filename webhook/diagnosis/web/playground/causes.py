@@ -4,8 +4,10 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 
 from webhook.common.names.keys import EVICTABLE_VOLUMES, INJECTED, LAUNCH_SCRIPT, PREFIX
+from webhook.common.objects.volumes import data_folder
 from webhook.diagnosis.explain.explanation import effective_settings
 from webhook.diagnosis.web.playground.added import Added
+from webhook.inject import fs_group
 from webhook.inject.annotations.config_from_env import LAUNCHER_VARIABLE
 from webhook.inject.annotations.consistency import config_variable
 from webhook.inject.annotations.context import ARGS, BUILT_IN, ENV, POD
@@ -52,6 +54,7 @@ _OPTIONS: Mapping[str, tuple[str, ...]] = {
     "dnsConfig": ("resolve-members",),
     "searches": ("resolve-members",),
     "habitat-data": ("data-claim",),
+    **dict.fromkeys((fs_group.CONTAINER, "supplementalGroups"), ("data-claim", "data-volume")),
     JOINS_LABEL: ("ring",),
     DISCOVERY_LABEL: ("discovery",),
     **{PREFIX + name: (name,) for name in ("service", "group", "topology", "ring")},
@@ -173,8 +176,8 @@ class Causes:
             return ("discovery",)
         if name == config_variable(self._spec.service):
             return ("config-from-env", "config")
-        if name == self._spec.options.data_volume:
-            return ("data-volume",)
+        if isinstance(added.value, dict) and added.value.get("mountPath") == data_folder(self._spec.service):
+            return ("data-claim", "data-volume")
         return _OPTIONS.get(name, ())
 
     def _cause_of_setting(self, name: str) -> InjectionCause:
