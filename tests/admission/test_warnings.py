@@ -76,6 +76,28 @@ def test_template_without_labels_is_checked() -> None:
     assert "LeaderCanLoseData" in review_workload(manifest).decision.warning_codes
 
 
+@pytest.mark.parametrize(
+    ("on_template", "on_workload", "is_warned"),
+    [
+        ({"habitat.sh/config-map": "web"}, {}, True),
+        ({"habitat.sh/inject": "false"}, {}, True),
+        ({"habitat.sh/discovery": "services"}, {}, True),
+        ({}, {"habitat.sh/follow": "stable"}, True),
+        ({}, {"habitat.sh/topology": "leader"}, True),
+        ({"habitat.sh/config-map": "web"}, {"habitat.sh/config-map": "web"}, True),
+        ({"habitat.sh/license": "accept"}, {}, False),  # The annotation is there, too.
+        ({"habitat.sh/group": "default"}, {"habitat.sh/group": "default"}, False),  # A selector may need it.
+        ({}, {"habitat.sh/followed": "1"}, False),
+    ],
+    ids=str,
+)
+def test_check_detects_a_setting_that_is_a_label(on_template, on_workload, is_warned) -> None:
+    manifest = workload()
+    manifest["metadata"]["labels"] = on_workload
+    manifest["spec"]["template"]["metadata"]["labels"] |= on_template
+    assert review_workload(manifest).decision.warning_codes == ("UnreadAnnotation",) * is_warned
+
+
 def test_check_detects_a_namespace_that_is_not_enabled() -> None:
     assert review_workload(workload(), team="a").decision.warning_codes == ("NamespaceNotEnabled",)
 

@@ -30,6 +30,7 @@ from webhook.inject.lifecycle import STOP_SECONDS
 from webhook.inject.patch import dry_run_patch
 from webhook.inject.probes import GATEWAY_TOKEN_VARIABLE
 from webhook.inject.reasons import Reason
+from webhook.inject.unread_labels import settings_in_labels
 from webhook.inject.workloads import KubeObject
 
 _MIN_FAULT_TOLERANT_REPLICAS = 3
@@ -128,16 +129,14 @@ def _check_misplaced_annotations(reviewed: ReviewedWorkload) -> Iterator[dict[st
 
 
 def _check_unread_annotations(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
-    """Find options whose prefix is misspelled, and the name of a package that is a label instead of an annotation."""
+    """Find options whose prefix is misspelled, and those that are labels instead of annotations."""
     for present in (annotations_of(reviewed.template), annotations_of(reviewed.workload.value)):
         for match in filter(None, map(_SIMILAR_KEY.fullmatch, present)):
             correct = PREFIX + match["option"]
             if (match["option"] in BY_NAME or correct in WORKLOAD_OPTIONS) and correct not in present:
                 yield {"name": match[0], "correct": correct}
-    if reviewed.outcome.reason is Reason.NOT_ANNOTATED:
-        labels = mapping(mapping(reviewed.template, "metadata"), "labels")
-        keys = (PREFIX + "service", PREFIX + "package")
-        yield from ({"name": f"the label {key}", "correct": key} for key in keys if key in labels)
+    for key in settings_in_labels(reviewed.template, reviewed.workload.value):
+        yield {"name": f"the label {key}", "correct": key}
 
 
 def _check_service_named(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:

@@ -10,7 +10,7 @@ from typing import Any
 
 from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.keys import EVICTABLE_VOLUMES
-from webhook.common.objects.raw import annotations_of, mapping, objects, sequence, string
+from webhook.common.objects.raw import annotations_of, is_annotated_by_webhook, mapping, sequence, string
 from webhook.common.objects.volumes import data_folder
 from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.annotations.spec import SupervisorSpec
@@ -38,22 +38,11 @@ def desired_annotations(
     missing = [name for name in names if name not in listed]
     # A policy that lists nothing, or only some of our volumes, means to keep the others.
     is_unaware = any(listed) and storage.volumes.keys().isdisjoint(listed)
-    if missing and is_unaware and _is_listed_by_webhook(pod):
+    if missing and is_unaware and is_annotated_by_webhook(pod, EVICTABLE_VOLUMES):
         return {EVICTABLE_VOLUMES: ",".join(listed + missing)}
     if missing:
         collector.advise(PodWarning.EVICTION_BLOCKED)
     return {}
-
-
-def _is_listed_by_webhook(pod: Mapping[str, Any]) -> bool:
-    """Return whether no client has written the annotation.
-
-    The API server records a request's fields before it calls any webhook, and never adds theirs (kubernetes/apiserver,
-    pkg/endpoints/handlers/create.go).
-    """
-    managers = objects(mapping(pod, "metadata"), "managedFields")
-    written = [mapping(mapping(mapping(entry, "fieldsV1"), "f:metadata"), "f:annotations") for entry in managers]
-    return any(written) and not any(f"f:{EVICTABLE_VOLUMES}" in keys for keys in written)
 
 
 def with_later_changes(
@@ -82,7 +71,7 @@ def is_exposed_to_karpenter(pod: Mapping[str, Any], record: InjectionRecord, dat
     }
     is_ours = EVICTABLE_VOLUMES in record.members("annotations") or EVICTABLE_VOLUMES not in annotations
     listed = string(annotations, EVICTABLE_VOLUMES).split(",")
-    return (is_ours or _is_listed_by_webhook(pod)) and not scratch.issubset(listed)
+    return (is_ours or is_annotated_by_webhook(pod, EVICTABLE_VOLUMES)) and not scratch.issubset(listed)
 
 
 def _data_volume(spec: SupervisorSpec, storage: Storage) -> str | None:

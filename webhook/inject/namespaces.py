@@ -66,5 +66,8 @@ class Namespace:
                 yield f"{DEFAULT_PREFIX}{name} has no effect: its value is invalid; {BY_NAME[name].kind.allowed}"
         for name in self.misplaced:
             yield f"{DEFAULT_PREFIX}{name} has no effect: set {PREFIX}{name} on the pod template instead"
+        for key in self.labels:
+            if key.startswith(DEFAULT_PREFIX):
+                yield f"the label {key} has no effect: make it an annotation"
         for name in self.excess:
             yield f"{DEFAULT_PREFIX}{name} has no effect: a namespace can have {MAX_CHARACTERS} characters of defaults"

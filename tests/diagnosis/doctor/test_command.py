@@ -217,6 +217,23 @@ def test_doctor_finds_annotations_without_effect(api: FakeApiServer) -> None:
     ]
 
 
+def test_doctor_finds_settings_that_are_labels(api: FakeApiServer) -> None:
+    only_labels = template()
+    only_labels["metadata"] = {"labels": {"habitat.sh/service": "web"}}
+    api["statefulsets"] = [stateful("web", template()), stateful("plain", only_labels)]
+    api["statefulsets"][0]["spec"]["template"]["metadata"]["labels"] = {"habitat.sh/data-volume": "data"}
+    api["v1/pods"] = [pod("bare", inject="false")]
+    api["v1/pods"][0]["metadata"]["labels"] = {"habitat.sh/channel": "stable"}
+    shop = api["namespaces/shop"]["metadata"]
+    shop["labels"] = {**shop["labels"], "default.habitat.sh/license": "accept"}
+    assert findings_of(api) == [
+        "UnknownAnnotation Namespace/shop: the label default.habitat.sh/license has no effect: make it an annotation",
+        "SettingInLabel Pod/bare: the label habitat.sh/channel has no effect",
+        "SettingInLabel StatefulSet/plain: the label habitat.sh/service has no effect",
+        "SettingInLabel StatefulSet/web: the label habitat.sh/data-volume has no effect",
+    ]
+
+
 def test_doctor_shows_the_errors_of_status(api: FakeApiServer) -> None:
     api["v1/pods"] = [stored(injected_pod("a", ring_key="none"), "10.0.0.1"), crashing("b", 2)]
     findings = [

@@ -67,6 +67,12 @@ class DoctorCode(FindingKind, Enum):
         "An annotation is on the workload instead of its pod template, and has no effect there.",
         "Move it to metadata.annotations of the pod template.",
     )
+    SETTING_IN_LABEL = (
+        "SettingInLabel",
+        Severity.ERROR,
+        "A setting is a label instead of an annotation, and has no effect there.",
+        "Remove the label, or make it an annotation. The setting then takes effect, so check its value first.",
+    )
     RING_OPEN_TO_ALL = (
         "RingOpenToAll",
         Severity.NOTE,

@@ -208,7 +208,7 @@ class PodWarning(WarningKind, Enum):
     )
     CLAIM_NAMED_TWICE = (
         "ClaimNamedTwice",
-        "habitat.sh/data-claim needs a second volume for its PVC, so the pod may hang: move readOnly to your mounts",
+        "the data's PVC needs a second volume, so the pod may hang: move readOnly to your mounts",
         (
             "Your own volume for the PVC is read-only, so the service cannot use it. Before Kubernetes 1.35, a pod "
             "with two volumes for one PVC can stay in `ContainerCreating`. This warning does not fail "

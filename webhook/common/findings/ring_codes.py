@@ -792,6 +792,19 @@ class RingCode(FindingKind, Enum):
         ),
         "Ask the platform team to add the namespace to the Helm value watchNamespaces.",
     )
+    INJECTION_OFF = (
+        "InjectionOff",
+        Severity.ERROR,
+        (
+            "A workload needs injection, but its namespace lacks the label, or injection was turned off while its pods "
+            "ran. New pods get no license, ring, configuration, or data volume. Only `doctor` reads the policy."
+        ),
+        (
+            "Label the namespace habitat.sh/injection=enabled, also in its manifest, or correct the policy. Then save "
+            "the data of each pod that is not injected, and replace that pod. If a workload needs no injection, remove "
+            "its annotations."
+        ),
+    )
     PERMISSION_MISSING = (
         "PermissionMissing",
         Severity.ERROR,

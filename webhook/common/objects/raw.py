@@ -32,6 +32,17 @@ def annotations_of(value: Mapping[str, Any]) -> Mapping[str, Any]:
     return mapping(mapping(value, "metadata"), "annotations")
 
 
+def is_annotated_by_webhook(pod: Mapping[str, Any], key: str) -> bool:
+    """Return whether no client has written an annotation.
+
+    The API server records a request's fields before it calls any webhook, and never adds theirs (kubernetes/apiserver,
+    pkg/endpoints/handlers/create.go).
+    """
+    managers = objects(mapping(pod, "metadata"), "managedFields")
+    written = [mapping(mapping(mapping(entry, "fieldsV1"), "f:metadata"), "f:annotations") for entry in managers]
+    return any(written) and not any(f"f:{key}" in keys for keys in written)
+
+
 def controller_of(value: Mapping[str, Any]) -> Mapping[str, Any]:
     """Return the reference to the controller that owns an object, or {}."""
     for reference in sequence(mapping(value, "metadata"), "ownerReferences"):

@@ -14,6 +14,7 @@ from webhook.common.objects.raw import controller_of
 from webhook.common.runtime.errors import CommandError
 from webhook.common.text import PROGRAM, pluralize
 from webhook.diagnosis.cluster.connection import api_errors
+from webhook.diagnosis.cluster.injection_off import InjectionOff
 from webhook.diagnosis.cluster.installation import Installation, read_installation
 from webhook.diagnosis.cluster.ring_reader import RingOptions, RingReader
 from webhook.diagnosis.cluster.workload_ref import resolve_template
@@ -46,8 +47,10 @@ def examine_cluster(client: Client, namespace: str, candidate: Policy | None = N
     examiner.examine_shared_rings(namespace)
     for readable_namespace in namespaces.values():
         examiner.examine_namespace(readable_namespace)
+    injection_off = InjectionOff(installation.context, namespaces)
     for pod in _list(client, POD, namespace, report):
         examiner.examine_pod(pod)
+        injection_off.examine(pod)
         report.pods += 1
     for resource, workload in _list_workloads(client, namespace, report):
         examiner.examine_workload(resource, workload)
@@ -59,7 +62,11 @@ def examine_cluster(client: Client, namespace: str, candidate: Policy | None = N
             f"outdated settings of {pluralize(examiner.uncompared_pods, 'pod')}: no test pod was injected to compare "
             f"with; `{PROGRAM} check` says why"
         )
-    report.findings = [*examiner.findings, *_ring_findings(client, namespace, installation, report)]
+    report.findings = [
+        *injection_off.findings,
+        *examiner.findings,
+        *_ring_findings(client, namespace, installation, report),
+    ]
     report.restart_targets = list(examiner.restart_targets.values())
     return report
 

@@ -24,6 +24,7 @@ from webhook.diagnosis.cluster.cache import CACHE_SECONDS, ResponseCache
 from webhook.diagnosis.cluster.changed_defaults import moved_group_findings
 from webhook.diagnosis.cluster.connection import api_errors, connect
 from webhook.diagnosis.cluster.idle_workloads import idle_pod_labels
+from webhook.diagnosis.cluster.injection_off import injection_off_findings
 from webhook.diagnosis.cluster.leases import read_leases
 from webhook.diagnosis.cluster.pod_logs import MAX_LOGS, ObservedPod
 from webhook.diagnosis.cluster.reach import InstallationReach
@@ -129,10 +130,8 @@ class RingReader:
         report = build_report(pods, objects.services, secrets, scope, evidence)
         labels = {full_name(pod.member): pod.safeguards.labels for pod in objects.pods if pod.safeguards}
         failed_creates = failed_create_findings(refusals.creates, pods, evidence.now)
-        moved: list[Finding] = []
-        if with_defaults:
-            moved = self._cached("defaults", lambda: list(moved_group_findings(self.client, pods)), moved)
-        about_workloads = (*self._reach.unwatched(pods), *failed_creates, *refusals.followers, *moved)
+        next_pods = self._next_pod_findings(pods, report) if with_defaults else []
+        about_workloads = (*self._reach.unwatched(pods), *failed_creates, *refusals.followers, *next_pods)
         report = replace(
             report,
             rings=tuple(with_policy_names(ring, labels, self._network_policies) for ring in report.rings),
@@ -140,6 +139,16 @@ class RingReader:
             refusals_unchecked=refusals.unchecked,
         )
         return with_lockouts(report, self._reach.lockouts(pods))
+
+    def _next_pod_findings(self, pods: list[RingPod], report: RingReport) -> list[Finding]:
+        """Report changes of a namespace or the policy. A ring's Service outlasts the last pod that was injected."""
+        used = {*(pod.namespace for pod in pods), *(status.ring.namespace for status in report.rings)}
+        names = {self.scope.namespace} if self.scope.namespace else used
+        nothing: list[Finding] = []
+        return [
+            *self._cached("injection", partial(injection_off_findings, self.client, names), nothing),
+            *self._cached("defaults", lambda: list(moved_group_findings(self.client, pods)), nothing),
+        ]
 
     def _gather_evidence(self, objects: RingObjects) -> Evidence:
         now, pods = self.now, [pod.member for pod in objects.pods]

@@ -40,6 +40,7 @@ from webhook.inject.annotations.context import InjectionContext
 from webhook.inject.annotations.options import BY_NAME
 from webhook.inject.namespaces import Namespace
 from webhook.inject.record import InjectionRecord
+from webhook.inject.unread_labels import settings_in_labels
 from webhook.inject.workloads import KubeObject
 
 _ADVISES_RESTART = (DoctorCode.SLIPPED_THROUGH, DoctorCode.STALE, DoctorCode.RESTART_ERASES_FILES)
@@ -108,6 +109,7 @@ class Examiner:
         namespace = workload.namespace
         if is_top_level(pod):
             self._find_unknown_annotations(pod, f"Pod/{metadata.get('name')}", namespace)
+            self._find_unread_labels(pod, pod, f"Pod/{metadata.get('name')}", namespace)
         # A template does not show what other webhooks add to its pods.
         typed = {"apiVersion": "v1", "kind": "Pod", **pod}
         for message in self._preview_policy(Subject(str(workload), POD, typed, typed, namespace, stored=True)):
@@ -139,6 +141,7 @@ class Examiner:
         if target := self.restart_targets.get((namespace, label)):
             target.spec_obstacle = restart_obstacle(workload.value) or self._dry_run.restart_obstacle
         self._find_unknown_annotations(workload.template or {}, label, namespace)
+        self._find_unread_labels(workload.template or {}, workload.value, label, namespace)
         for name, path in workload.misplaced_annotations().items():
             self._add(DoctorCode.MISPLACED_ANNOTATION, f"{name} has no effect in {path}", label, namespace)
         if self._new_pods_are_refused(resource, workload, namespace) and not self._has_refused_pods(label, namespace):
@@ -200,6 +203,10 @@ class Examiner:
                 hint = f"; did you mean {PREFIX}{suggestion}?" if suggestion else ""
                 message = f"{quote_value(key)[1:-1]} is unknown and has no effect{hint}"
                 self._add(DoctorCode.UNKNOWN_ANNOTATION, message, label, namespace)
+
+    def _find_unread_labels(self, pod: Object, workload: Object, label: str, namespace: str) -> None:
+        for key in settings_in_labels(pod, workload):
+            self._add(DoctorCode.SETTING_IN_LABEL, f"the label {key} has no effect", label, namespace)
 
     def _diagnose_pod(self, pod: dict[str, Any], namespace: str) -> tuple[DoctorCode, str] | None:
         """Return the code and message of a pod that differs from what the webhook would make of it today."""
