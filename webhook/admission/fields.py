@@ -87,7 +87,8 @@ def _mounted_volumes(spec: Fields, container: Fields) -> Iterator[Fields]:
 def _private_files(spec: Fields, container: Fields, *, has_owner: bool) -> str:
     """Describe the first mounted files that other users cannot read, or return "" if there are none."""
     for volume in _mounted_volumes(spec, container):
-        if (has_owner and has_credentials(volume)) or any(not mode & stat.S_IROTH for mode in projected_modes(volume)):
+        is_closed = any(not mode & stat.S_IROTH for mode in projected_modes(volume, SERVICE_USER))
+        if is_closed or (has_owner and has_credentials(volume)):
             return f"the volume {truncate(string(volume, 'name'), _MAX_NAME_LENGTH)}"
     return _TOKEN if has_owner and spec.get("automountServiceAccountToken") is not False else ""
 

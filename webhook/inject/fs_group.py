@@ -38,6 +38,7 @@ _SCRIPT = Script("init-volumes.sh").render(user=SERVICE_USER, group=SERVICE_USER
 _CAPABILITIES = ("CHOWN", "DAC_OVERRIDE", "FOWNER")
 _IGNORE_FS_GROUP = ("hostPath", "image", "nfs")
 _MAX_NAME_LENGTH = 20
+_NOT_OWNER = stat.S_IRWXG | stat.S_IRWXO
 
 Fields = Mapping[str, Any]
 
@@ -48,17 +49,18 @@ class _Use(NamedTuple):
     name: str
     volume: Fields
     modes: frozenset[int]
+    """The permissions that its files give to their group and to others."""
     is_by_root: bool
     """Whether the program that uses the volume runs as root, as far as the pod shows. The service does not."""
 
     @property
     def has_private_key(self) -> bool:
-        return self.is_by_root and any(map(_is_for_owner, self.modes))
+        return self.is_by_root and 0 in self.modes
 
     @property
     def needs_group(self) -> bool:
         """Whether a file is closed to other users, unless that is a private key."""
-        return any(not (mode & stat.S_IROTH or (self.is_by_root and _is_for_owner(mode))) for mode in self.modes)
+        return any(not (mode & stat.S_IROTH or (self.is_by_root and mode == 0)) for mode in self.modes)
 
 
 def write(
@@ -94,13 +96,12 @@ def write(
     return None
 
 
-def _is_for_owner(mode: int) -> bool:
-    return not mode & (stat.S_IRWXG | stat.S_IRWXO)
-
-
 def _uses(pod_spec: Fields, target: Fields) -> Iterator[_Use]:
     volumes = {string(volume, "name"): volume for volume in objects(pod_spec, "volumes")}
-    modes = {name: frozenset(projected_modes(volume)) for name, volume in volumes.items()}
+    modes = {
+        name: frozenset(mode & _NOT_OWNER for mode in projected_modes(volume, SERVICE_USER))
+        for name, volume in volumes.items()
+    }
     for container in containers_of({"spec": pod_spec}):
         is_root = container is not target and identity_of(pod_spec, container).root
         for name in dict.fromkeys(string(mount, "name") for mount in objects(container, "volumeMounts")):

@@ -4,7 +4,6 @@ import posixpath
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from webhook.common.names.keys import SERVICE_USER
 from webhook.common.objects.raw import mapping, objects, sequence, string
 
 PROJECTIONS = ("configMap", "secret", "downwardAPI", "projected")
@@ -28,13 +27,13 @@ def var_folder(service: str) -> str:
     return f"/hab/svc/{service}/var"
 
 
-def projected_modes(volume: Mapping[str, Any]) -> Iterator[int]:
-    """Yield each mode that a volume names for a file that does not belong to the service's user."""
+def projected_modes(volume: Mapping[str, Any], user: int) -> Iterator[int]:
+    """Yield each mode that a volume names for a file that does not belong to a user."""
     for projection in (mapping(volume, kind) for kind in PROJECTIONS if kind in volume):
         parts = [mapping(source, kind) for source in objects(projection, "sources") for kind in source] or [projection]
         for item in (item for part in parts for item in objects(part, "items") or [{}]):
             mode = item.get("mode", projection.get("defaultMode"))
-            if isinstance(mode, int) and item.get("user", projection.get("defaultUser")) != SERVICE_USER:
+            if isinstance(mode, int) and item.get("user", projection.get("defaultUser")) != user:
                 yield mode
 
 
