@@ -4,11 +4,15 @@ import posixpath
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from webhook.common.objects.raw import mapping, sequence, string
+from webhook.common.objects.raw import mapping, objects, sequence, string
 
-READ_ONLY_KINDS = ("configMap", "secret", "downwardAPI", "projected", "image")
+PROJECTIONS = ("configMap", "secret", "downwardAPI", "projected")
+"""The kinds of volumes whose files the kubelet writes, with the modes that the manifest names."""
+
+READ_ONLY_KINDS = (*PROJECTIONS, "image")
 """The kubelet mounts these volumes read-only, whatever the mount says."""
 
+_CREDENTIALS = ("serviceAccountToken", "clusterTrustBundle", "podCertificate")
 _EPHEMERAL = ("emptyDir", "ephemeral", "gitRepo", *READ_ONLY_KINDS)
 _CLAIM_TEMPLATE: Mapping[str, Any] = {"name": "", "persistentVolumeClaim": {}}
 
@@ -23,12 +27,19 @@ def var_folder(service: str) -> str:
     return f"/hab/svc/{service}/var"
 
 
-def private_data_mount(volume: str, service: str) -> dict[str, str]:
-    """Return the mount of a data volume with which a manifest asks that private files stay private in spite of fsGroup.
+def projected_modes(volume: Mapping[str, Any], user: int) -> Iterator[int]:
+    """Yield each mode that a volume names for a file that does not belong to a user."""
+    for projection in (mapping(volume, kind) for kind in PROJECTIONS if kind in volume):
+        parts = [mapping(source, kind) for source in objects(projection, "sources") for kind in source] or [projection]
+        for item in (item for part in parts for item in objects(part, "items") or [{}]):
+            mode = item.get("mode", projection.get("defaultMode"))
+            if isinstance(mode, int) and item.get("user", projection.get("defaultUser")) != user:
+                yield mode
 
-    `mountPropagation` has its default. It tells this mount from one that a user has written, whose pods do not change.
-    """
-    return {"name": volume, "mountPath": data_folder(service), "mountPropagation": "None"}
+
+def has_credentials(volume: Mapping[str, Any]) -> bool:
+    """Return whether the kubelet lowers a volume's modes if it knows the owner (testbed/supervisor.md#users)."""
+    return any(kind in source for source in objects(mapping(volume, "projected"), "sources") for kind in _CREDENTIALS)
 
 
 def outlives_pod(pod: Mapping[str, Any], container: Mapping[str, Any], folder: str) -> bool:
