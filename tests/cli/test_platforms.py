@@ -28,7 +28,6 @@ GUARDED = (
     "webhook/common/kube/tls.py",
     "webhook/common/runtime/files.py",
     "webhook/common/runtime/platform.py",
-    "webhook/controller/rounds/rejections.py",
     "webhook/packages/images/parallel.py",
 )
 """What checks for a feature before it uses it."""
@@ -78,7 +77,7 @@ def unix_names(source: str) -> set[str]:
     return {f"{module}.{name}" for module, name in used if name in missing_on_windows(module)}
 
 
-@pytest.mark.parametrize("name", ["os.fchmod", "os.getuid", "time.CLOCK_MONOTONIC", "signal.SIGHUP", "fcntl.flock"])
+@pytest.mark.parametrize("name", ["os.fchown", "os.getuid", "time.CLOCK_MONOTONIC", "signal.SIGHUP", "fcntl.flock"])
 def test_search_finds_a_name_that_windows_lacks(name: str) -> None:
     module, _, attribute = name.partition(".")
     assert unix_names(f"import {module}\n{name}") == unix_names(f"from {module} import {attribute}") == {name}
