@@ -12,6 +12,7 @@ _COMMAND = re.compile(r"(?:kubectl|habitat-webhook) [\w /=-]+")
 _LOOK_AGAIN = "habitat-webhook status"
 _READS = re.compile(r"kubectl (?:-n \S+ )?(?:describe|get|logs|top)|habitat-webhook (?:status|check)")
 _WITH_KUBELET, _WITHOUT_KUBELET = re.compile(r"If the kubelet responds,[^.]*"), re.compile(r"If it does not,[^.]*")
+_AFTER_RELEASE = re.compile(r"If a new release is the cause,[^.]*")
 _NEEDS_NODE_OFF = re.compile(r" is (?:powered )?off")
 
 
@@ -34,9 +35,10 @@ class Advice(NamedTuple):
 
 
 def commands_in(errors: Iterable[Finding], *, kubelet_responds: bool) -> Iterator[Advice]:
-    """Yield the commands, except one that is meant for another state of the leader's kubelet."""
+    """Yield the commands, except those for another state of the leader's kubelet, or for a release. No case has one."""
     for finding in errors:
         text = (_WITHOUT_KUBELET if kubelet_responds else _WITH_KUBELET).sub("", finding.advice)
+        text = _AFTER_RELEASE.sub("", text)
         turns_node_off = bool(_NEEDS_NODE_OFF.search(text))
         for command in _COMMAND.findall(text):
             if not _READS.match(command) or (turns_node_off and command == _LOOK_AGAIN):

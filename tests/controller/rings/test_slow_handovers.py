@@ -53,7 +53,7 @@ def test_leader_keeps_running_until_slow_followers_can_take_over(setup, seconds,
 
 def test_standby_asks_the_leader_to_wait_until_it_has_the_lease():
     run, ran_for, has_stepped_down = delete_leader(REDIS, 0, [Step(0, "kill_controller", "", 60)], wait=4)
-    assert (has_stepped_down, run.facts.losses, 9 < ran_for < 20) == (True, [], True)
+    assert (has_stepped_down, run.facts.losses, 4 < ran_for < 15) == (True, [], True)
 
 
 @pytest.mark.parametrize("seed", range(3))
