@@ -54,7 +54,8 @@ def search(folder, programs, **variables):
     for name, script in {"dirname": 'echo "${1%/*}"', "cat": 'exec /bin/cat "$@"', **programs}.items():
         (folder / name).write_text(f"#!/bin/sh\n{script}\n")
         (folder / name).chmod(0o755)
-    return subprocess.run([ROOT / ".ci/python"], env={"PATH": str(folder), **variables}, capture_output=True, text=True)
+    environment = {"PATH": str(folder), "HOME": str(folder), "CDPATH": ".:/", **variables}
+    return subprocess.run([".ci/python"], cwd=ROOT, env=environment, capture_output=True, text=True)
 
 
 @pytest.mark.parametrize(
@@ -70,9 +71,13 @@ def test_search_finds_the_python_of_the_project(tmp_path, programs):
     assert (result.returncode, result.stdout, result.stderr) == (0, f"{sys.executable}\n", "")
 
 
+def test_named_python_may_be_in_the_home_folder(tmp_path):
+    assert search(tmp_path, {"mine": RIGHT}, PYTHON="~/mine").stdout == f"{sys.executable}\n"
+
+
 @pytest.mark.parametrize(
     ("variables", "advice"),
-    [({}, f"uv python install {VERSION}"), ({"PYTHON": "python3"}, f"PYTHON=python3 is not Python {VERSION}")],
+    [({}, f"uv python install {VERSION}"), ({"PYTHON": "python3"}, f"PYTHON=python3 does not start Python {VERSION}")],
 )
 def test_search_says_what_to_do_without_that_python(tmp_path, variables, advice):
     result = search(tmp_path, {"python3": NEWER}, **variables)
