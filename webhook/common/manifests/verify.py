@@ -6,6 +6,7 @@ A fast path composes the text in C, without positions. If that is inconclusive, 
 from collections.abc import Mapping
 from contextlib import suppress
 from itertools import repeat
+from operator import is_
 from typing import Any
 
 import yaml
@@ -27,7 +28,8 @@ class _Composer(getattr(yaml, "CLoader", yaml.Loader)):  # type: ignore[misc]
     def resolve(self, _kind: type[Any], _value: Any, implicit: Any) -> Any:
         return implicit
 
-    descend_resolver = ascend_resolver = staticmethod(lambda *_: None)
+    # The composer calls both for each node, and ignores their results. These two functions cost no call into Python.
+    descend_resolver, ascend_resolver = staticmethod(is_), staticmethod(tuple)
 
 
 def parses_to(text: str, value: Any, placeholders: Mapping[str, Any]) -> bool:
@@ -65,9 +67,9 @@ def _matches(node: Any, value: Any, placeholders: Mapping[str, Any]) -> bool:
     seen = set()
     for key, child in content:
         name = key.value
-        if type(key) is not _SCALAR or name in seen or name not in value or not _matches(key, name, placeholders):
+        if type(key) is not _SCALAR or type(key.tag) is str or name in seen or name not in value or name == "<<":
             return False
-        if name == "<<" or not _matches(child, value[name], placeholders):
+        if (key.tag[0] and resolve_plain(name) != name) or not _matches(child, value[name], placeholders):
             return False
         seen.add(name)
     return True
