@@ -382,7 +382,7 @@ rules:
     resources: [secrets]
     resourceNames: [habitat-webhook-ring-keys]
     verbs: [get]
-  # The list of rings without a key, for the webhook.
+  # The lists of rings without a key and of groups with applied values, for the webhook.
   - apiGroups: [""]
     resources: [configmaps]
     resourceNames: [habitat-webhook-keyless-rings]
@@ -430,7 +430,7 @@ metadata:
     app.kubernetes.io/name: habitat-webhook
     app.kubernetes.io/version: 0.12.0-dev
 rules:
-  # The list of rings without a key, which the controller writes.
+  # The lists of rings without a key and of groups with applied values, which the controller writes.
   - apiGroups: [""]
     resources: [configmaps]
     resourceNames: [habitat-webhook-keyless-rings]

@@ -210,7 +210,7 @@ rings:
   # Deliver changed Secrets to running Supervisors within seconds instead of about a minute. This lets the controller read
   # EVERY Secret of the cluster.
   watchSecrets: false
-  # Start a rollout when the configuration of a workload with habitat.sh/config-update: rollout has changed. The controller
+  # Start a rollout when the configuration of a workload has changed, unless it has habitat.sh/config-update: live. The controller
   # may then change one annotation of pod templates. It notices a changed Secret only with watchSecrets.
   startRollouts: false
 

@@ -28,10 +28,6 @@ spec:
         habitat.sh/service: redis
         habitat.sh/ring: secret
         habitat.sh/config-secret: redis-config
-        # A change reaches only new pods, so a mistake stops at the first one.
-        habitat.sh/config-update: rollout
-        # Otherwise any pod can read the configuration from the Supervisor.
-        habitat.sh/gateway-auth: managed
         # Accepts Chef's license for this pod.
         habitat.sh/license: accept-no-persist
     spec:

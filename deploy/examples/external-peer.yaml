@@ -35,9 +35,6 @@ spec:
         habitat.sh/peer: 192.0.2.10, 192.0.2.11:9638
         # For a ring without a key, remove this annotation and the Secret.
         habitat.sh/ring-key: redis-external-ring
-        # A pod outside the managed rings gets no managed token. To close its
-        # gateway, name your own in habitat.sh/gateway-auth-secret.
-        habitat.sh/gateway-auth: none
         # Accepts Chef's license for this pod.
         habitat.sh/license: accept-no-persist
     spec:

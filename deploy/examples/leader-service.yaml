@@ -22,17 +22,3 @@ spec:
   selector: {app: redis-leader, habitat.sh/follower: "true"}
   ports:
     - {name: redis, port: 6379}
----
-# `kubectl port-forward service/redis-supervisors 9631`, then `curl
-# localhost:9631/census`: the whole ring as one of its members sees it. The API
-# has no password, so do not expose this Service to the internet.
-apiVersion: v1
-kind: Service
-metadata:
-  name: redis-supervisors
-spec:
-  selector: {app: redis-leader}
-  # Include pods that are not Ready, which are the ones to inspect.
-  publishNotReadyAddresses: true
-  ports:
-    - {name: hab-http, port: 9631}

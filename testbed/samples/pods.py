@@ -25,6 +25,12 @@ def with_redis(**annotations: str) -> dict[str, str]:
     return {"service": "redis", "license": "accept-no-persist"} | more
 
 
+def left_open(pod: Pod) -> Pod:
+    """Return a copy of a pod with `gateway-auth: none`. It gets HTTP probes, and may query its gateway itself."""
+    annotations = pod["metadata"]["annotations"] | {"habitat.sh/gateway-auth": "none"}
+    return pod | {"metadata": pod["metadata"] | {"annotations": annotations}}
+
+
 def variable(name: str, value: str) -> dict[str, str]:
     return {"name": name, "value": value}
 

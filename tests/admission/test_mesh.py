@@ -62,18 +62,22 @@ def test_warning_names_the_annotation_of_istio(label: str) -> None:
     assert warnings(workload(annotations=SERVICE | {EXCLUDE: "9631,9638"}), shop) == []
 
 
+NO_SHELL = {"command": ["/start"]}
+
+
 @pytest.mark.parametrize(
     ("annotations", "container", "count"),
     [
-        (READY_PORT, {}, 1),
-        (READY_PORT | LINKERD, {}, 1),
-        (READY_PORT | {SKIP: "8080-9639"}, {}, 0),
-        (READY_PORT, {"command": ["/init.sh"]}, 0),
-        (READY_PORT, {"startupProbe": {"tcpSocket": {"port": "http"}}}, 0),
+        (READY_PORT, NO_SHELL, 1),
+        (READY_PORT | LINKERD, NO_SHELL, 1),
+        (READY_PORT | {SKIP: "8080-9639"}, NO_SHELL, 0),
+        (READY_PORT, {}, 0),
+        (READY_PORT, NO_SHELL | {"startupProbe": {"tcpSocket": {"port": "http"}}}, 0),
         (SERVICE, {}, 0),
     ],
 )
 def test_ready_port_that_only_checks_the_proxy_gets_one_warning(annotations, container, count) -> None:
+    annotations = annotations | {"habitat.sh/entrypoint": "custom", "habitat.sh/gateway-auth": "none"}
     manifest = workload(annotations=annotations, pod={"containers": [{"name": "web", "image": "i", **container}]})
     assert ["ready-port" in text for text in warnings(manifest, namespace(AS_DOCUMENTED))] == [True] * count
 

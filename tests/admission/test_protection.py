@@ -25,7 +25,7 @@ def mounted(*mounts: tuple[str, str], **fields: Any) -> dict[str, Any]:
 
 
 def pod(container: dict[str, Any], annotations: dict[str, str]) -> dict[str, Any]:
-    values = {"service": "db", "license": "accept-no-persist"} | annotations
+    values = {"service": "db", "license": "accept-no-persist", "gateway-auth": "none"} | annotations
     return patched(
         {
             "metadata": {"annotations": {f"habitat.sh/{name}": value for name, value in values.items()}},

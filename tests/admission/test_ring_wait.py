@@ -27,6 +27,6 @@ PORT = {"tcpSocket": {"port": 80}}
     ],
 )
 def test_probe_gets_a_warning_only_if_it_can_end_the_wait(name, probe, options, threshold):
-    warnings = review_workload(waiting_for_ring(options, **{name: probe})).decision.warnings
+    warnings = review_workload(waiting_for_ring(options | {"gateway-auth": "none"}, **{name: probe})).decision.warnings
     advice = [(text.split()[0], int(text.split()[-1])) for text in warnings if "failureThreshold" in text]
     assert advice == ([(name, threshold)] if threshold else [])

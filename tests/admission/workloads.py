@@ -19,6 +19,8 @@ from webhook.inject.annotations.context import InjectionContext
 
 ENABLED = {"habitat.sh/injection": "enabled"}
 SERVICE = {"habitat.sh/service": "web", "habitat.sh/license": "accept-no-persist"}
+WITHOUT_SHELL = {"habitat.sh/entrypoint": "custom", "habitat.sh/gateway-auth": "none"}
+OWN_COMMAND = {"name": "mysql", "image": "core/mysql", "command": ["/start"]}
 MYSQL = SERVICE | {"habitat.sh/service": "mysql", "habitat.sh/package": "core/mysql"}
 STATEFUL_LEADER = SERVICE | {"habitat.sh/topology": "leader"}
 LEADER = STATEFUL_LEADER | {"habitat.sh/stateless": "true"}
@@ -141,7 +143,10 @@ INVALID = SERVICE | {"habitat.sh/topology": "cluster", "habitat.sh/group": "a b"
 
 CASES: dict[str, dict[str, Any]] = {
     "a valid workload": workload(),
-    "a mesh": workload(annotations=SERVICE | {"linkerd.io/inject": "enabled", "habitat.sh/ready-port": "8080"}),
+    "a mesh": workload(
+        annotations=SERVICE | WITHOUT_SHELL | {"linkerd.io/inject": "enabled", "habitat.sh/ready-port": "8080"},
+        pod={"containers": [OWN_COMMAND]},
+    ),
     "invalid annotations": workload(annotations=INVALID),
     "invalid annotations in a cron job": workload("CronJob", INVALID),
     "an invalid Secret name": workload(annotations=SERVICE | {"habitat.sh/config-secret": "Web_Config"}),
@@ -177,7 +182,7 @@ CASES: dict[str, dict[str, Any]] = {
     "args of an old compose file": with_fields(args=["start", "acme/web", "-A"]),
     "a job": workload("Job"),
     "configuration in toml 1 1": workload(annotations=SERVICE | {"habitat.sh/config": "a = {b = 1,}"}),
-    "a run hook without exec": workload(annotations=MYSQL),
+    "a run hook without exec": workload(annotations=MYSQL | WITHOUT_SHELL, pod={"containers": [OWN_COMMAND]}),
     "too little time to stop": workload("StatefulSet", pod={"terminationGracePeriodSeconds": 5}),
     "an image of another package": workload(
         pod={"containers": [{"name": "web", "image": "registry.example.com:5000/acme/billing:1.3.2-20261020083000"}]}

@@ -108,10 +108,8 @@ changes:
     followed: once on nodes, and in testbed/services/configuration.py config/rollout (new)
   habitat.sh/config-secret: *source
   habitat.sh/config-update:
-    also: >-
-      With rollout, each later change of the configuration needs new pods, so it deletes data that is not on a claim.
-      The members of a group then have different passwords for a while. By default, the controller starts no rollout.
-    followed: once on nodes, and in testbed/services/configuration.py config/rollout/configmap (new)
+    also: With live, a wrong value reaches all running pods.
+    followed: testbed/services/configuration.py config/live/reconfigure (new)
   habitat.sh/data-volume:
     also: >-
       The volume's root becomes the data directory, whatever else it has, and the present data is not copied. A pod
@@ -129,8 +127,8 @@ changes:
     also: The image needs a shell. Changes reach only new pods.
     followed: once on nodes, and in testbed/services/configuration.py config/rollout/file (new)
   habitat.sh/gateway-auth:
-    also: Other clients of the gateway get 401. Without /bin/sh and wget in the image, the pod never becomes Ready.
-    followed: testbed/services/postgresql_lifecycle.py postgresql/bind
+    also: With none, any pod can read the service's configuration, and what the others of its ring export.
+    followed: testbed/services/changed_defaults.py defaults/upgrade
   habitat.sh/gateway-auth-secret:
     also: In a managed ring, it ends healing, the leader label, and binds to Services. The probes need a shell.
     followed: once on nodes
@@ -311,7 +309,7 @@ harmless:
   builds an image, or prints a manifest:
     [--repository, hab pkg export, habitat-webhook image, habitat-webhook new]
   completes a command that is judged above:
-    [--clusterip, --overwrite, --resource, --resource-name, --reuse-values, --role, --tcp, --to, --type, --verb]
+    [--from-literal, --clusterip, --overwrite, --resource, --resource-name, --reuse-values, --role, --tcp, --to, --type, --verb]
   is named as a cause, and not as a step:
     [--local-gossip-mode, --ring, --sys-ip-address, hab config apply, hab file upload, habitat.sh/ca-bundle,
      habitat.sh/leader, habitat.sh/peers, habitat.sh/resolve-members, kubectl apply, kubectl debug]
@@ -334,10 +332,9 @@ advice:
   ApplyWarning.LeaderCanLoseData: [habitat.sh/checks-replication, habitat.sh/stateless]
   ApplyWarning.LeaderPlanFails: [habitat-webhook status]
   ApplyWarning.DataNotOnClaim: [habitat.sh/data-volume]
-  ApplyWarning.LeaderWithGatewayToken: [habitat.sh/gateway-auth, habitat.sh/gateway-auth-secret]
+  ApplyWarning.LeaderWithGatewayToken: [habitat.sh/gateway-auth-secret]
   ApplyWarning.LeaderWithOwnKey: [habitat-webhook status]
   ApplyWarning.OtherPackage: [habitat.sh/package, habitat.sh/service]
-  ApplyWarning.RunHookWithoutExec: [habitat.sh/shutdown-timeout]
   ApplyWarning.ReadyPortBehindProxy: [command, habitat.sh/ready-port]
   ApplyWarning.ConfigNeedsSupervisor2: [habitat.sh/config]
   PodWarning.LicenseMissing: [habitat.sh/license]
@@ -378,7 +375,7 @@ advice:
   Cause.InstallHookFails: [hab pkg export, kubectl logs]
   Cause.ServiceGroupDiffers: [habitat.sh/group]
   Cause.ServiceFails: [kubectl logs]
-  Cause.StartupProbeFails: [habitat.sh/gateway-auth, habitat.sh/ready-port]
+  Cause.StartupProbeFails: [habitat.sh/ready-port]
   Cause.PackageNotInImage: [habitat.sh/package]
   Cause.StoppedFromOutside: [kubectl describe]
   Cause.SupervisorExits: [--previous, kubectl logs]
@@ -387,6 +384,7 @@ advice:
   Cause.ImageNotPulled: [kubectl describe]
   Cause.ContainerNotCreated: [kubectl describe]
   Cause.NotReady: [kubectl describe, kubectl logs]
+  Cause.GatewayTokenEmpty: [--from-literal, kubectl create]
   RingCode.NotServing: [kubectl describe, kubectl logs]
   RingCode.ControllerDown: [habitat-webhook check]
   RingCode.PodsRefused: [habitat-webhook explain]
@@ -416,11 +414,11 @@ advice:
   RingCode.ManyFormerMembers: [habitat.sh/discovery]
   RingCode.StoredOnlyInRing: [habitat.sh/config-map, habitat.sh/config-secret, habitat.sh/files-secret]
   RingCode.MayLackAppliedValues: [habitat.sh/wait-for-ring]
-  RingCode.GatewayClosed: [--ca-certs, --certs, --http-disable, --key, habitat.sh/gateway-auth]
-  RingCode.GatewayGuarded: [habitat.sh/gateway-auth, habitat.sh/gateway-auth-secret]
+  RingCode.GatewayClosed: [--ca-certs, --certs, --http-disable, --key]
+  RingCode.GatewayGuarded: [habitat.sh/gateway-auth-secret]
   RingCode.SecretExposed: [habitat.sh/gateway-auth]
   RingCode.InjectionOff: [habitat.sh/injection]
-  RingCode.GatewayLeftOpen: [habitat-webhook explain, habitat.sh/gateway-auth]
+  RingCode.GatewayLeftOpen: [habitat-webhook explain]
   RingCode.RingKeyUnknown: [habitat.sh/ring-key]
   RingCode.NotInjected: [habitat.sh/ring]
   RingCode.NotARing: [habitat.sh/ring]
@@ -462,8 +460,8 @@ advice:
   cli/commands/new._read_existing: [--offline]
   common/objects/owners.Workload: [kubectl rollout restart, kubectl rollout undo]
   controller/certificates/reconciler._check_ours: [--ca-secret, --tls-secret]
-  controller/detection/missing_shell.NOTE: [habitat.sh/gateway-auth, habitat.sh/ready-port]
-  controller/detection/missing_shell.ADVICE: [habitat.sh/gateway-auth, habitat.sh/ready-port]
+  controller/detection/missing_shell.NOTE: [command, habitat.sh/entrypoint, habitat.sh/gateway-auth]
+  controller/detection/missing_shell.ADVICE: [command, habitat.sh/entrypoint, habitat.sh/gateway-auth]
   controller/follow/planner.resume_instructions: [kubectl label]
   controller/reporting/outages.OutageReporter: [habitat-webhook status]
   controller/uninjected.NOTE: [kubectl rollout restart]
@@ -482,7 +480,7 @@ advice:
   diagnosis/explain/explanation._slipped_through: [habitat-webhook doctor, kubectl rollout restart]
   diagnosis/related_objects.RelatedObjects: [habitat.sh/config-from-env]
   diagnosis/restarts._LOSES_DATA: [kubectl rollout restart]
-  diagnosis/status/applied.check_applied: [hab config apply, hab file upload, habitat.sh/wait-for-ring]
+  diagnosis/status/applied.check_applied: [hab config apply, hab file upload]
   diagnosis/status/applied._check_early_pods: [hab config apply]
   diagnosis/status/budgets.Budget: [--type, kubectl patch]
   diagnosis/status/configuration._renewal_advice: [kubectl delete]
@@ -494,11 +492,9 @@ advice:
   diagnosis/status/failures._ROLL_BACK: [kubectl rollout undo]
   diagnosis/status/failures.FailureExaminer: [kubectl logs, kubectl rollout undo]
   diagnosis/status/freshness._describe_lease: [kubectl get]
-  diagnosis/status/gateways._WITHOUT_RING: [habitat.sh/gateway-auth-secret]
-  diagnosis/status/image._NO_SHELL: [command, habitat.sh/entrypoint]
+  diagnosis/status/image._NO_SHELL: [command, habitat.sh/entrypoint, habitat.sh/gateway-auth]
   diagnosis/status/image.explain_image: [habitat.sh/group]
-  diagnosis/status/leader_services._obstacle:
-    [habitat.sh/discovery, habitat.sh/gateway-auth, habitat.sh/leader, habitat.sh/peer, habitat.sh/topology]
+  diagnosis/status/leader_services._obstacle: [habitat.sh/discovery, habitat.sh/leader, habitat.sh/peer, habitat.sh/topology]
   diagnosis/status/lockouts._UNCHECKED: [habitat-webhook check]
   diagnosis/status/lockouts._without_promises: [habitat-webhook check]
   diagnosis/status/log_patterns.LOG_PATTERNS: [habitat.sh/config-from-env]
@@ -515,11 +511,13 @@ advice:
   diagnosis/switchover._check_topology: [habitat.sh/topology]
   diagnosis/switchover.withdraw_command: [kubectl annotate]
   diagnosis/variables._unusable: [habitat.sh/config-from-env]
+  diagnosis/doctor/changed_defaults.describe: [habitat.sh/gateway-auth]
+  diagnosis/doctor/changed_defaults._changes: [command, habitat.sh/config-update, habitat.sh/entrypoint, habitat.sh/gateway-auth, habitat.sh/ready-port, habitat.sh/shutdown-timeout, new.habitat.sh/recommended]
   inject/annotations/config_from_env.build_template: [habitat.sh/config]
   inject/annotations/config_from_env.check_entries: [habitat.sh/config]
   inject/annotations/consistency._check_annotations: [habitat.sh/discovery]
   inject/annotations/consistency._check_container: [--listen-gossip, --local-gossip-mode, --ring, habitat.sh/discovery]
-  inject/annotations/consistency._check_service_binds: [habitat.sh/discovery, habitat.sh/gateway-auth]
+  inject/annotations/consistency._check_service_binds: [habitat.sh/discovery, habitat.sh/gateway-auth-secret]
   inject/annotations/flag_values._ACCEPTED_VALUES: [habitat.sh/bind]
   inject/annotations/hand_written.check_hand_written: [habitat.sh/entrypoint]
   inject/annotations/peerless.needs_for_peers: [--permanent-peer, habitat.sh/bind, habitat.sh/topology]
@@ -529,8 +527,11 @@ advice:
   inject/annotations/suggestions._MISTAKES: [habitat.sh/group, habitat.sh/org, habitat.sh/package]
   inject/args.merge: [habitat.sh/probes]
   inject/engine._Injection: [habitat.sh/entrypoint]
-  inject/gateway.check: [habitat.sh/gateway-auth-secret]
-  inject/indirect_values.find: [habitat.sh/shutdown-timeout]
+  inject/gateway.check: [habitat.sh/gateway-auth]
+  inject/gateway.check_probes: [habitat.sh/gateway-auth]
+  inject/gateway._OR_OPEN: [habitat.sh/gateway-auth]
+  inject/gateway._conflicts: [habitat.sh/gateway-auth, habitat.sh/gateway-auth-secret]
+  inject/indirect_values.find: [habitat.sh/config-update, habitat.sh/shutdown-timeout]
   inject/lifecycle._check_own_hook: [hab svc unload, habitat.sh/pre-stop-sleep]
   inject/lifecycle._check_handover_time: [habitat.sh/pre-stop-sleep]
   inject/ports._check_listen_port: [habitat.sh/discovery]
@@ -539,7 +540,7 @@ advice:
      kubectl rollout restart]
   inject/ring_wait._why_needless: [habitat.sh/package]
   inject/shell.SHOW_SHELL: [command]
-  inject/shell.Evidence: [command, habitat.sh/config-from-env]
+  inject/shell._NO_SHELL: [command]
   packages/generator/bind_notes.bind_notes: [--bind]
   packages/generator/bind_notes.discovery_notes: [habitat.sh/discovery]
   packages/generator/bind_notes._export_notes: [--secret]
@@ -573,10 +574,8 @@ advice:
   packages/generator/notes._notes_about_data: [habitat.sh/restart-delay]
   packages/generator/notes._notes_about_ports: [--config]
   packages/generator/notes._volume_notes: [--cascade, --offline, --storage]
-  packages/generator/notes._stop_notes: [habitat.sh/shutdown-timeout]
   packages/generator/notes._secret_notes: [--secret]
   packages/generator/notes._password_setting_notes: [--secret]
-  packages/generator/notes._gateway_notes: [habitat.sh/gateway-auth]
   packages/generator/notes._unknown_group_notes: [--namespace, --package-hooks, --secret]
   packages/generator/notes._reachability_notes: [--config]
   packages/generator/object_edits.keep_object_edits: [kubectl edit]
@@ -591,7 +590,6 @@ advice:
   packages/generator/resources.request_notes: [--namespace]
   packages/generator/setting_notes.setting_notes: [--config, habitat.sh/config]
   packages/generator/setting_notes.durability_notes: [--config]
-  packages/generator/setting_notes.restart_notes: [habitat.sh/config-update]
   packages/generator/setting_notes._unused_setting_notes: [--defaults]
   packages/generator/setting_paths.config_flag: [--config]
   packages/generator/settings.with_settings:

@@ -124,18 +124,18 @@ def test_response_beyond_the_limit_is_not_blamed_on_a_closed_gateway(api):
 @pytest.mark.parametrize(
     ("bind", "provider", "is_noted"),
     [
-        ("backend:redis.web", {"shutdown_timeout": "20"}, True),
-        ("backend:redis.web", {"shutdown_timeout": "8"}, False),
+        ("backend:redis.web", {"grace": 40}, True),
+        ("backend:redis.web", {"grace": 40, "shutdown_timeout": "30"}, False),
         ("backend:redis.web", {}, False),
-        ("backend:redis.web", {"shutdown_timeout": "20", "topology": "leader"}, False),
-        ("backend:redis.other", {"shutdown_timeout": "20"}, False),
-        ("backend:service/web", {"shutdown_timeout": "20"}, False),
+        ("backend:redis.web", {"grace": 40, "topology": "leader"}, False),
+        ("backend:redis.other", {"grace": 40}, False),
+        ("backend:service/web", {"grace": 40}, False),
     ],
 )
 def test_bind_to_a_group_that_gets_long_to_stop_is_a_note(bind, provider, is_noted, api):
     api.update(pods=[pods(2, bind=bind)[0], pods(2, group="web", **provider)[1]])
     notes = [(note["severity"], note["message"]) for note in all_findings(api, "BoundGroupDrains")]
-    assert notes == [("note", "redis-0: a stopping pod of redis.web stays in members for up to 20 s")] * is_noted
+    assert notes == [("note", "redis-0: a stopping pod of redis.web stays in members for up to 40 s")] * is_noted
 
 
 @pytest.mark.parametrize(

@@ -10,6 +10,7 @@ from webhook.rings.reporting.health import NameSample, RingHealth
 from webhook.rings.reporting.service_state import GroupSummary
 
 SECRET, MANAGED, OWN_TOKEN = {"config_secret": "pass"}, {"gateway_auth": "managed"}, {"gateway_auth_secret": "token"}
+OPEN = {"gateway_auth": "none"}
 LEADER = {"topology": "leader", "stateless": "true"}
 VARIABLE = {"name": "HAB_REDIS", "valueFrom": {"secretKeyRef": {"name": "pass", "key": "toml"}}}
 FIRST_POD = NameSample(1, ("redis-0",))
@@ -23,15 +24,16 @@ def all_findings(api: FakeApiServer, code: str) -> list[dict[str, Any]]:
 @pytest.mark.parametrize(
     ("container", "annotations", "advice"),
     [
-        ({}, SECRET, "habitat.sh/gateway-auth: managed"),
-        ({"env": [VARIABLE]}, {}, "habitat.sh/gateway-auth: managed"),
-        ({}, SECRET | {"discovery": "none"}, "habitat.sh/gateway-auth-secret"),
-        ({}, {"config_map": "settings"}, None),
-        ({}, SECRET | MANAGED, None),
+        ({}, SECRET | OPEN, "habitat.sh/gateway-auth"),
+        ({"env": [VARIABLE]}, OPEN, "habitat.sh/gateway-auth"),
+        ({}, SECRET | OPEN | {"discovery": "none"}, "habitat.sh/gateway-auth"),
+        ({}, OPEN | {"config_map": "settings"}, None),
+        ({}, SECRET, None),
+        ({}, SECRET | {"discovery": "none"}, None),
         ({}, SECRET | OWN_TOKEN, None),
         ({"args": ["--http-disable"]}, SECRET, None),
-        ({"args": ["--listen-http", "127.0.0.1:9631"]}, SECRET, None),
-        ({"env": [{"name": "HAB_LISTEN_HTTP", "value": "[::1]:9631"}]}, SECRET, None),
+        ({"args": ["--listen-http", "127.0.0.1:9631"]}, SECRET | OPEN, None),
+        ({"env": [{"name": "HAB_LISTEN_HTTP", "value": "[::1]:9631"}]}, SECRET | OPEN, None),
     ],
 )
 def test_secret_behind_an_open_gateway_is_a_note(container, annotations, advice, api):
@@ -48,12 +50,12 @@ def test_secrets_behind_config_from_env_are_noted(api):
         "env": [*map(from_secret, ("direct", "part", "unused")), {"name": "URL", "value": "db://$(PART)"}],
         "envFrom": [{"prefix": f"{name.upper()}_", "secretRef": {"name": name}} for name in ("all", "other")],
     }
-    api.update(pods=pods(container=PORT | container, config_from_env="a=DIRECT, b=URL, c=ALL_C"))
+    api.update(pods=pods(container=PORT | container, config_from_env="a=DIRECT, b=URL, c=ALL_C", **OPEN))
     assert [note["message"].split()[-1] for note in all_findings(api, "SecretExposed")] == ["all", "direct", "part"]
 
 
 def test_open_member_of_the_ring_is_named_for_the_secret_of_a_closed_one(api):
-    closed, other = pods(2, **SECRET, **MANAGED)[0], pods(2)[1]
+    closed, other = pods(2, **SECRET, **MANAGED)[0], pods(2, **OPEN)[1]
     other["metadata"]["ownerReferences"][0]["name"] = "web"
     assert findings(api, GroupSummary(), pods=[closed, other])["SecretExposed"]["message"] == (
         "the open gateway of ReplicaSet/web shows any values of the Secret pass that the package of Deployment/redis "
@@ -63,7 +65,7 @@ def test_open_member_of_the_ring_is_named_for_the_secret_of_a_closed_one(api):
 
 @pytest.mark.parametrize(("bind", "notes"), [({}, 0), ({"bind": "db:service/redis"}, 1)])
 def test_open_pod_without_peers_shows_exports_only_if_it_has_a_bind(bind, notes, api):
-    api.update(pods=[pods(2, **SECRET, **MANAGED)[0], pods(2, discovery="services", **bind)[1]])
+    api.update(pods=[pods(2, **SECRET, **MANAGED)[0], pods(2, discovery="services", **OPEN, **bind)[1]])
     assert len(all_findings(api, "SecretExposed")) == notes
 
 

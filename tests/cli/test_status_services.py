@@ -35,7 +35,13 @@ def ago(seconds: float) -> str:
 
 
 def pods(
-    count: int = 1, *, ready: bool = True, age: int = 200, container: dict[str, Any] = PORT, **annotations: str
+    count: int = 1,
+    *,
+    ready: bool = True,
+    age: int = 200,
+    container: dict[str, Any] = PORT,
+    grace=30,
+    **annotations: str,
 ) -> list[dict[str, Any]]:
     """Return pods that name each other as peers, and whose containers have run for `age` seconds."""
     result, addresses = [], [f"10.0.0.{number + 1}" for number in range(count)]
@@ -43,6 +49,7 @@ def pods(
         bare = template(**annotations) | {"apiVersion": "v1", "kind": "Pod"}
         bare["metadata"] |= {"name": f"redis-{number}", "namespace": "shop"}
         bare["spec"]["containers"][0] |= container
+        bare["spec"]["terminationGracePeriodSeconds"] = grace
         pod = stored(
             inject_with_engine(bare),
             address,
@@ -197,7 +204,8 @@ def test_service_output_is_escaped_and_shortened(api: FakeApiServer) -> None:
     ("annotations", "age", "code", "text"),
     [
         ({}, 25, "NotReady", "listens on 6379, or after 30 seconds"),
-        ({}, 90, "StartupProbeFails", "the image may have no /bin/sh"),
+        ({}, 90, "StartupProbeFails", "listens on no port that other pods can reach"),
+        ({"container": {}}, 90, "StartupProbeFails", "the image may have no /bin/sh"),
         ({"ready_port": "6379"}, 25, "NotReady", "accepts no connections yet"),
         ({"ready_port": "6379"}, 90, "StartupProbeFails", "port 6379"),
     ],
@@ -208,7 +216,7 @@ def test_startup_probe_that_holds_back_a_running_service_is_explained(
     [finding] = findings(api, None, pods=pods(ready=False, **annotations), log=log(STARTED, age=age)).values()
     assert finding["code"] == code
     assert text in finding["message"]
-    assert "habitat.sh/ready-port" in finding["message"]
+    assert "habitat.sh/ready-port" in finding["message"] + finding["advice"]
 
 
 @pytest.mark.parametrize("is_readable", [False, True], ids=["forbidden", "readable"])
@@ -265,7 +273,10 @@ def test_image_without_habitat_is_the_only_finding(
 def test_service_that_nothing_checks_gets_a_note(
     hooks: tuple[str, ...], container: dict[str, Any], expected: list[str], api: FakeApiServer
 ) -> None:
-    assert list(findings(api, GroupSummary(frozenset(hooks)), pods=pods(container=container))) == expected
+    assert (
+        list(findings(api, GroupSummary(frozenset(hooks)), pods=pods(container=container, gateway_auth="none")))
+        == expected
+    )
 
 
 @pytest.mark.parametrize("ready", [True, False])
@@ -277,7 +288,7 @@ def test_service_that_nothing_checks_gets_a_note(
     ],
 )
 def test_findings_are_the_same_after_istio_has_rewritten_the_probes(manifest, ready, api: FakeApiServer) -> None:
-    [pod] = pods(ready=ready, **manifest)
+    [pod] = pods(ready=ready, gateway_auth="none", **manifest)
     before = list(findings(api, GroupSummary(frozenset()), pods=[pod], log=log(STARTED)))
     add_istio(pod)
     assert list(findings(api, GroupSummary(frozenset()), pods=[pod], log=log(STARTED))) == before

@@ -89,14 +89,14 @@ def test_report_does_not_apply_to_a_later_pod_of_the_same_name(code, created_ago
     ("image", "is_warned"), [("example.com/core/redis:7", True), ("example.com/acme/redis:7", False)]
 )
 def test_advice_that_replaces_pods_first_says_to_move_their_data(image, is_warned, api):
-    api.update(pods=pods(container=PORT | {"image": image}, config_secret="pass"))
+    api.update(pods=pods(container=PORT | {"image": image}, config_secret="pass", gateway_auth="none"))
     [note] = all_findings(api, "SecretExposed")
     assert note["advice"].startswith("New pods start without the data") is is_warned
 
 
 @pytest.mark.parametrize("is_ignored", [True, False])
 def test_gateway_whose_default_was_ignored_is_noted(is_ignored, api):
-    [pod] = pods(ready_port="none")
+    [pod] = pods(gateway_auth="none")
     annotations, field = pod["metadata"]["annotations"], ',"ignoresGatewayDefault":true' if is_ignored else ""
     annotations["habitat.sh/injected"] = f"{annotations['habitat.sh/injected'][:-1]}{field}}}"
     api.update(pods=[pod])

@@ -61,7 +61,16 @@ def shop() -> RingReport:
 
 
 def cache_pod(name: str, address: str, **facts: Any) -> RingPod:
-    return a_ring_pod(name, address, ring="cache", ring_key="managed", config_map="cache", owner="cache", **facts)
+    return a_ring_pod(
+        name,
+        address,
+        ring="cache",
+        ring_key="managed",
+        config_map="cache",
+        config_update="live",
+        owner="cache",
+        **facts,
+    )
 
 
 EXPECTED_TEXT = """\

@@ -132,7 +132,7 @@ def test_supervisor_needs_its_folders(
 def test_gateway_refuses_a_wrong_request(
     container: dict[str, Any], gateway_request: Request, status: int | None
 ) -> None:
-    assert response_status(ready(container).supervisor, gateway_request) == status
+    assert response_status(ready(container, {"gateway-auth": "none"}).supervisor, gateway_request) == status
 
 
 SECURE = HARDENED | {"runAsNonRoot": True}

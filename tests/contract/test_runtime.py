@@ -29,7 +29,7 @@ PROBED: list[tuple[dict[str, Any], dict[str, str]]] = [
     (args("--org", "acme", "--group=blue"), {}),
     (args("--listen-http", "0.0.0.0:8080"), {}),
     (args("--listen-http=127.0.0.1:9631"), {}),
-    (args("--key=/k", "--certs=/c"), {}),
+    (args("--key=/k", "--certs=/c"), {"gateway-auth": "managed"}),
     (args("--key=/k", "--certs=/c"), {"gateway-auth-secret": "gate"}),
     (env(HAB_LISTEN_HTTP="0.0.0.0:8080"), {}),
     (env(HAB_SUP_GATEWAY_AUTH_TOKEN="t0ken"), {}),
@@ -106,7 +106,7 @@ def test_configurations_variable_is_named_after_the_package() -> None:
 
 @pytest.mark.parametrize("annotation", ["config-secret", "config-map"])
 def test_configuration_object_is_user_toml_in_a_directory(annotation: str) -> None:
-    result = ready({}, {annotation: "web-config"})
+    result = ready({}, {annotation: "web-config", "config-update": "live"})
     place = container_runtime(result.container, result.pod)
     assert file_at(user_toml_path("web"), place, result.pod, World()) == "# user.toml of web-config\n"
     mount = place.covering(user_toml_path("web"))
@@ -137,7 +137,7 @@ def test_init_container_copies_the_plain_files_and_nothing_else(tmp_path: Path, 
     source, target = tmp_path / "source", tmp_path / "target"
     secret_volume(source, files)
     target.mkdir()
-    result = ready({}, {"files-secret": "web-files"})
+    result = ready({}, {"files-secret": "web-files", "config-update": "live"})
     copier = container_named(result.pod, "habitat-files")
     paths = {mount["name"]: mount["mountPath"] for mount in copier["volumeMounts"]}
     places = {paths["habitat-files-source"]: str(source), paths["habitat-files"]: str(target)}

@@ -76,6 +76,10 @@ FAULTS: dict[str, tuple[list[Object], str]] = {
             'name = "${NAME}"': "name",
         }.items()
     },
+    "token with a line break": (
+        [consumer(gateway_auth_secret="api"), secret(token="hunter2\n")],
+        "GatewayTokenEmpty: the gateway's token in the key token of the Secret api has a space or a line break",
+    ),
     "headless": ([consumer(bind=BIND), service(HTTP, clusterIP="None")], "BoundServiceHeadless: the Service api of"),
     "headless elsewhere": (
         [consumer(bind=f"{BIND}.infra"), service(HTTP, namespace="infra", clusterIPs=["None"])],
@@ -147,6 +151,7 @@ FAULTS: dict[str, tuple[list[Object], str]] = {
 NO_FAULTS: dict[str, list[Object]] = {
     "alone": [consumer(bind=BIND, config_secret="api", builder_auth_secret="api")],
     "other settings": [FROM_ENV, secret(**{"user.toml": '"db.host" = 1\n[db]\nname = 1'})],
+    "token": [consumer(gateway_auth_secret="api"), secret(token="hunter2")],
     "one port": [consumer(bind=BIND), service(HTTP)],
     "one number": [consumer(bind=BIND), service(HTTP, HTTP | {"name": "quic", "protocol": "UDP"})],
     "chosen port": [consumer(bind=f"{BIND}:http"), TWO_PORTS],

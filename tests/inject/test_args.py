@@ -2,7 +2,7 @@
 
 import pytest
 
-from testbed.samples.pods import a_pod, injected, patched, problems, with_redis
+from testbed.samples.pods import a_pod, injected, left_open, patched, problems, with_redis
 from webhook.inject import Pod, inject, uninject
 
 SCRIPT = 'exec /init.sh "$@"'
@@ -19,7 +19,9 @@ WRAPPERS = [
 
 
 def pod_of(command: list[str], args: list[str], package: str = "") -> Pod:
-    return a_pod(with_redis(package=package, entrypoint="custom" if command else ""), command=command, args=args)
+    return left_open(
+        a_pod(with_redis(package=package, entrypoint="custom" if command else ""), command=command, args=args)
+    )
 
 
 @pytest.mark.parametrize(

@@ -10,7 +10,7 @@ import pytest
 from testbed.samples.pods import a_pod, patched, variable, with_redis
 from tests.support.platforms import needs_proc
 from webhook.inject import gateway_scripts, inject
-from webhook.inject.probes import GATEWAY_TOKEN_VARIABLE
+from webhook.inject.annotations.spec import GATEWAY_TOKEN_VARIABLE
 
 SHELLS = [shell for shell in (["sh"], ["busybox", "sh"]) if shutil.which(shell[0])]
 MANAGED = with_redis(gateway_auth="managed")
@@ -27,13 +27,14 @@ def watches(pod: dict[str, Any]) -> bool:
 @pytest.mark.parametrize(
     "pod",
     [
-        a_pod(MANAGED),
+        a_pod(),
+        a_pod(with_redis(discovery="none")),
         a_pod(with_redis(gateway_auth_secret="own")),
         a_pod(env=[variable(GATEWAY_TOKEN_VARIABLE, "t0k")]),
     ],
 )
 def test_closed_gateway_is_watched_with_the_thresholds_of_an_open_one(pod: dict[str, Any]) -> None:
-    closed, still_open = readiness(patched(pod)), readiness(patched(a_pod()))
+    closed, still_open = readiness(patched(pod)), readiness(patched(a_pod(with_redis(gateway_auth="none"))))
     assert watches(patched(pod))
     assert all(closed[name] == still_open[name] for name in ("periodSeconds", "failureThreshold"))
     assert closed["timeoutSeconds"] > gateway_scripts.WATCH_SECONDS + still_open["timeoutSeconds"]

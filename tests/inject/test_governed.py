@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from testbed.samples import other_webhooks
-from testbed.samples.pods import a_pod, in_shop, injected, patched, variable, with_redis
+from testbed.samples.pods import a_pod, in_shop, injected, left_open, patched, variable, with_redis
 from tests.support.platforms import needs_proc
 from tests.support.pods import fill_in_defaults
 from webhook.diagnosis.explain.parts import injected_parts
@@ -34,6 +34,7 @@ BIND = {"bind": "db:postgresql.default"}
 )
 def test_own_liveness_probe_does_not_start_before_it_can_pass(waits, action) -> None:
     pod = a_pod(with_redis(**waits), **CHART | {"livenessProbe": action | {"timeoutSeconds": 20}})
+    pod = left_open(pod)
     probe = injected(pod)[0]["startupProbe"]
     assert probe == action | {"periodSeconds": 1, "timeoutSeconds": 20, "failureThreshold": 2**31 - 1}
     assert "startup" in str(injected_parts(patched(pod), "app"))
@@ -48,7 +49,7 @@ def test_own_liveness_probe_does_not_start_before_it_can_pass(waits, action) -> 
     ids=["no readiness probe", "no shell"],
 )
 def test_liveness_probe_is_repeated_wherever_the_script_is_not_injected(pod) -> None:
-    assert CHART_PROBE.items() <= injected(pod)[0]["startupProbe"].items()
+    assert CHART_PROBE.items() <= injected(left_open(pod))[0]["startupProbe"].items()
 
 
 @pytest.mark.parametrize(
@@ -62,7 +63,7 @@ def test_liveness_probe_is_repeated_wherever_the_script_is_not_injected(pod) -> 
     ids=["no bind", "relaxed bind", "liveness of the Supervisor", "turned off"],
 )
 def test_startup_probe_of_other_charts_still_queries_the_supervisor(annotations, fields, has_warning) -> None:
-    container, outcome = injected(a_pod(with_redis(**annotations), **CHART | fields))
+    container, outcome = injected(left_open(a_pod(with_redis(**annotations), **CHART | fields)))
     assert container["startupProbe"]["httpGet"]["port"] == 9631
     assert len(outcome.advice) == has_warning
 

@@ -37,7 +37,9 @@ def mounted_at(path):
     ("annotations", "container"),
     [
         pytest.param({}, {"securityContext": {}}, id="root"),
-        pytest.param({"entrypoint": "custom"}, {"command": ["hab", "sup", "run", "core/redis"]}, id="no shell"),
+        pytest.param(
+            {"entrypoint": "custom", "gateway_auth": "none"}, {"command": ["hab", "sup", "run"]}, id="no shell"
+        ),
         pytest.param({}, mounted_at("/bin"), id="shell on a volume"),
         pytest.param({}, mounted_at("/hab"), id="data on a volume above"),
     ],
@@ -45,7 +47,7 @@ def mounted_at(path):
 def test_pod_that_a_copy_could_break_keeps_the_folders_of_its_image(annotations, container):
     pod = patched(a_pod(with_redis(**annotations), **{"securityContext": GROUP_0, **container}))
     paths = mounts(pod["spec"]["containers"][0]).keys()
-    assert (paths & {"/habitat", "/hab/sup", "/hab/svc"}, copier_of(pod)) == ({"/habitat"}, None)
+    assert (paths & {"/hab/sup", "/hab/svc"}, copier_of(pod)) == (set(), None)
 
 
 @pytest.mark.parametrize(("resources", "size_limit"), [({}, ""), (LIMITED, ""), ({}, "10Gi")])

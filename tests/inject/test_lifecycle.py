@@ -5,8 +5,9 @@ from typing import Any
 import pytest
 
 from testbed.samples.pods import a_pod, injected, patched, with_redis
+from tests.admission.policy.helpers import inject_with_rule
 from tests.support.script_facts import hook_facts
-from webhook.inject import inject, uninject
+from webhook.inject import apply, inject, uninject
 
 OWN_HOOK = {"exec": {"command": ["drain"]}}
 
@@ -28,14 +29,18 @@ OWN_HOOK = {"exec": {"command": ["drain"]}}
 def test_sleep_leaves_the_service_its_time_to_stop(
     annotations: dict[str, str], spec: dict[str, Any], seconds: int | None
 ) -> None:
-    container, outcome = injected(a_pod(with_redis(**annotations), spec=spec))
+    assert hook_facts(patched(a_pod(with_redis(**annotations), spec=spec))).sleep_seconds == (seconds or 0)
+    without_shell = a_pod(
+        with_redis(**annotations, entrypoint="custom", gateway_auth="none"), spec=spec, command=["/a"]
+    )
+    container, outcome = injected(without_shell)
     assert container.get("lifecycle") == (seconds and {"preStop": {"sleep": {"seconds": seconds}}})
     assert not any("pre-stop-sleep" in warning for warning in outcome.warnings)
 
 
 def test_sleep_that_the_grace_period_cuts_short_gets_a_warning() -> None:
     container, outcome = injected(a_pod(with_redis(pre_stop_sleep="40")))
-    assert container["lifecycle"]["preStop"]["sleep"]["seconds"] == 21
+    assert container["lifecycle"]["preStop"]["exec"]["command"][-1].startswith("sleep 21\n")
     assert outcome.warnings[0].endswith("set terminationGracePeriodSeconds to 49")
 
 
@@ -65,7 +70,7 @@ def test_leader_without_time_for_its_handover_gets_a_warning(annotations, grace,
     hooks = {"preStop": hook} if hook else {}
     spec = {"terminationGracePeriodSeconds": grace}
     _, outcome = injected(a_pod(with_redis(topology="leader", **annotations), spec=spec, lifecycle=hooks))
-    assert [warning.rpartition(": ")[2] for warning in outcome.warnings] == advice
+    assert [warning.rpartition(": ")[2] for warning in outcome.warnings if "s to stop" not in warning] == advice
 
 
 def test_hooks_of_the_user_stay() -> None:
@@ -111,7 +116,8 @@ def hook_of(pod: dict[str, Any]) -> dict[str, Any]:
 @pytest.mark.parametrize(
     ("pod", "times"),
     [
-        (with_grace(30), None),
+        (with_grace(None), (2, 30)),
+        (with_grace(5), (0, 5)),
         (with_grace(31), (2, 31)),
         (with_grace(2**40), (2, 2**32 - 1)),
         (with_grace(60, pre_stop_sleep="0"), (0, 60)),
@@ -121,7 +127,7 @@ def hook_of(pod: dict[str, Any]) -> dict[str, Any]:
         (a_pod(args=["--shutdown-timeout=20"]), (2, 20)),
     ],
 )
-def test_pod_that_asks_for_time_gets_the_script(pod: dict[str, Any], times: tuple[int, int] | None) -> None:
+def test_service_gets_the_grace_period_or_its_timeout(pod: dict[str, Any], times: tuple[int, int] | None) -> None:
     result = patched(pod)
     facts = hook_facts(result)
     assert ((facts.sleep_seconds, facts.stop_seconds) if facts.stop_seconds else None) == times
@@ -180,9 +186,9 @@ def with_own_hook(hook: Any, grace: int = 60, **annotations: str) -> dict[str, A
         (with_own_hook(["sh", "-c", "deregister; sleep 25"]), "with `hab svc unload ORIGIN/NAME`"),
         (with_own_hook({"httpGet": {"port": 80}}), "with `hab svc unload ORIGIN/NAME`"),
         (with_own_hook(["sleep", "51"]), None),
-        (with_own_hook(["sleep", "5"], 30), None),
+        (with_own_hook(["sleep", "5"], 30), 'pre-stop-sleep: "5"'),
         (with_own_hook(["sleep", "25"], shutdown_timeout="8"), None),
-        (a_pod(with_redis(entrypoint="custom"), spec=LONG_GRACE, command=["/start"]), "may have no shell"),
+        (a_pod(with_redis(entrypoint="custom", gateway_auth="none"), spec=LONG_GRACE, command=["/start"]), "no shell"),
         (
             a_pod(LONG | {"habitat.sh/container": "redis"}, image="app", spec={"initContainers": [SIDECAR]}),
             "native sidecar",
@@ -191,6 +197,14 @@ def with_own_hook(hook: Any, grace: int = 60, **annotations: str) -> dict[str, A
 )
 def test_service_that_does_not_get_its_time_gets_advice(pod: dict[str, Any], advice: str | None) -> None:
     assert [advice in text for text in inject(pod).advice] == ([True] if advice else [])
+
+
+@pytest.mark.parametrize(("action", "seconds"), [("enforce", 0), ("warn", 30)])
+def test_rule_that_limits_the_timeout_refuses_no_pod_for_the_default(action, seconds):
+    pod = a_pod()
+    outcome = inject_with_rule(f"action: {action}, allow: {{shutdown-timeout: {{max: 8}}}}", pod)
+    assert (outcome.problems, outcome.warnings) == ((), ())
+    assert hook_facts(apply(pod, outcome.operations)).stop_seconds == seconds
 
 
 def test_native_sidecar_keeps_its_service_for_the_other_containers() -> None:

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from testbed.samples.pods import a_pod, env, from_secret, injected, problems, variable, with_redis
+from testbed.samples.pods import a_pod, env, from_secret, injected, left_open, problems, variable, with_redis
 from webhook.inject import EngineSettings, InjectionContext
 
 
@@ -33,7 +33,7 @@ def test_probes_are_those_of_the_annotation(probes: str, fields: list[str]) -> N
 @pytest.mark.parametrize(("own", "probe"), [(None, "httpGet"), ("[::]:9631", "httpGet"), ("0.0.0.0:9631", "exec")])
 def test_probes_reach_a_pod_whose_first_address_is_ipv6(own: str | None, probe: str) -> None:
     pod = a_pod(env=[variable("HAB_LISTEN_HTTP", own)] if own else [])
-    container, _ = injected(pod, InjectionContext(settings=EngineSettings(ipv6=True)))
+    container, _ = injected(left_open(pod), InjectionContext(settings=EngineSettings(ipv6=True)))
     assert env(container)["HAB_LISTEN_HTTP"] == (own or "[::]:9631")
     assert all(probe in container[f"{name}Probe"] for name in ("readiness", "liveness"))
 
@@ -48,7 +48,7 @@ def test_probes_and_ports_follow_an_address_with_variables(
 ) -> None:
     own: dict[str, list[Any]] = {"env": [variable("PORT", "8631"), from_secret("S")], "args": []}
     own[place].append(f"--listen-http={address}" if place == "args" else variable("HAB_LISTEN_HTTP", address))
-    container, outcome = injected(a_pod(with_redis(http_port=annotated), **own))
+    container, outcome = injected(a_pod(with_redis(http_port=annotated, gateway_auth="none"), **own))
     assert container["livenessProbe"]["httpGet"]["port"] == 8631
     assert {port["containerPort"] for port in container["ports"]} == {9638, 8631}
     assert any("is not known at admission" in warning for warning in outcome.warnings) is warned
@@ -59,7 +59,7 @@ def test_probes_follow_a_group_from_a_variable_or_else_its_annotation() -> None:
     [problem] = problems(a_pod(**unknown))
     assert "set habitat.sh/group to the same value" in problem
     for pod in (a_pod(**known), a_pod(with_redis(group="blue"), **unknown)):
-        assert injected(pod)[0]["readinessProbe"]["httpGet"]["path"] == "/services/redis/blue/health"
+        assert injected(left_open(pod))[0]["readinessProbe"]["httpGet"]["path"] == "/services/redis/blue/health"
 
 
 @pytest.mark.parametrize(

@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from testbed.samples.pods import a_pod, injected, problems, variable, with_redis
+from testbed.samples.pods import a_pod, injected, left_open, problems, variable, with_redis
 from webhook.inject import Pod
 from webhook.inject.budget import MAX_ANNOTATIONS_BYTES, MAX_CONTAINERS, MAX_ITEMS
 
@@ -126,8 +126,11 @@ WARNINGS = [
     (a_pod(ports=[{"name": "status", "containerPort": 6379}], readinessProbe=BY_NAME), "the gateway listens on 9631"),
     (a_pod(with_redis(gateway_auth_secret="g"), readinessProbe=HEALTH), "readinessProbe does not send the gateway's"),
     # The service's health is 500 while it waits for a leader or for its binds.
-    (a_pod(with_redis(topology="leader"), livenessProbe=HEALTH), "the container's livenessProbe kills a pod"),
-    (a_pod(with_redis(bind=BIND), startupProbe=HEALTH), "the container's startupProbe kills a pod"),
+    (
+        left_open(a_pod(with_redis(topology="leader"), livenessProbe=HEALTH)),
+        "the container's livenessProbe kills a pod",
+    ),
+    (left_open(a_pod(with_redis(bind=BIND), startupProbe=HEALTH)), "the container's startupProbe kills a pod"),
 ]
 
 
@@ -155,10 +158,10 @@ HARMLESS = [
     with_neighbor("containers", {"containerPort": 9631}, moved="http-port"),
     with_neighbor("containers", {"containerPort": 9638, "protocol": "UDP"}, moved="gossip-port"),
     with_neighbor("containers", {"containerPort": 9632}, moved="ctl-port"),
-    a_pod(ports=[{"name": "status", "containerPort": 9631}], readinessProbe=BY_NAME),
-    a_pod(with_redis(bind=BIND, binding_mode="relaxed"), livenessProbe=HEALTH),
-    a_pod(with_redis(topology="leader"), readinessProbe=HEALTH),
-    a_pod(livenessProbe=HEALTH),
+    left_open(a_pod(ports=[{"name": "status", "containerPort": 9631}], readinessProbe=BY_NAME)),
+    left_open(a_pod(with_redis(bind=BIND, binding_mode="relaxed"), livenessProbe=HEALTH)),
+    left_open(a_pod(with_redis(topology="leader"), readinessProbe=HEALTH)),
+    left_open(a_pod(livenessProbe=HEALTH)),
 ]
 
 

@@ -46,7 +46,7 @@ def is_current(pod: Pod) -> bool:
 
 def test_reinjection_keeps_changes_of_other_webhooks() -> None:
     """A mesh rewrites probes, a mirror rewrites images, and the API server adds a token."""
-    pod = injected_pod(EVERYTHING)
+    pod = injected_pod(EVERYTHING | {"gateway-auth": "none"})
     app = app_of(pod)
     app["readinessProbe"]["httpGet"] |= {"path": "/app-health/redis/readyz", "port": 15020}
     for init in pod["spec"]["initContainers"]:
@@ -147,14 +147,14 @@ def test_variables_that_the_user_added_stay_behind_injected_ones() -> None:
 
 
 def test_probe_keeps_its_edited_timing_and_follows_the_settings() -> None:
-    pod = injected_pod()
+    pod = injected_pod(with_redis(gateway_auth="none"))
     app_of(pod)["readinessProbe"]["periodSeconds"] = 30
     probe = app_of(reinjected(pod, group="green"))["readinessProbe"]
     assert (probe["httpGet"]["path"], probe["periodSeconds"], probe["timeoutSeconds"]) == (GREEN, 30, 5)
 
 
 def test_probe_with_an_edited_action_is_the_users() -> None:
-    pod = injected_pod()
+    pod = injected_pod(with_redis(gateway_auth="none"))
     own = app_of(pod)["readinessProbe"]
     own["httpGet"]["httpHeaders"] = [{"name": "X-Mine", "value": "1"}]
     after = reinjected(pod, group="green")

@@ -5,6 +5,7 @@ import shutil
 import struct
 import subprocess
 import tomllib
+from dataclasses import replace
 
 import pytest
 
@@ -12,6 +13,7 @@ from testbed.samples.pods import a_pod, patched, with_redis
 from tests.inject.test_image_files import SHELLS, mounted_at
 from tests.support.platforms import needs_linux
 from webhook.common.names.keys import LAUNCH_SCRIPT
+from webhook.common.objects import applied_groups
 from webhook.inject import InjectionContext, Rules, inject
 from webhook.inject.annotations.context import Layer
 from webhook.rings.core.pod_parser import ring_pod
@@ -34,14 +36,19 @@ WAITS, WARNED, IGNORED = (True, False), (False, True), (False, False)
         ({}, {}, WAITS, WAITS),
         ({"ready_port": "80", "discovery": "dns"}, {}, WAITS, WAITS),
         ({}, {"args": ["run", "core/redis"]}, WAITS, WAITS),
-        ({"ready_port": "none"}, {}, WAITS, WARNED),
+        ({"ready_port": "none"}, {}, WAITS, WAITS),
         ({"topology": "leader"}, {}, WARNED, IGNORED),
         ({"discovery": "services"}, {}, WARNED, IGNORED),
         ({"probes": "none"}, {"args": ["run"]}, WARNED, IGNORED),
         ({"peer": "vm.example.com"}, {}, WARNED, WARNED),
         ({}, {"args": ["--http-disable"]}, WARNED, WARNED),
         ({}, mounted_at("/hab/sup"), WARNED, WARNED),
-        ({"entrypoint": "custom"}, {"command": ["hab", "sup", "run", "core/redis"]}, WARNED, WARNED),
+        (
+            {"entrypoint": "custom", "gateway_auth": "none"},
+            {"command": ["hab", "sup", "run", "core/redis"]},
+            WARNED,
+            WARNED,
+        ),
     ],
 )
 def test_pod_waits_or_is_told_why_not(annotations, container, annotated, by_default):
@@ -128,3 +135,26 @@ def test_next_container_is_a_new_member_with_only_the_applied_rumors(launch, tmp
     kept = {file.stem: file.read_bytes().removesuffix(b"vote") for file in folder.glob("data/*.rst")}
     expected = struct.pack("<B8Q", 2, 64, 0, 0, 300, 9, 0, 0, 0) + b"c" * 309
     assert kept == ({(folder / "MEMBER_ID").read_text(): expected} if is_kept else {})
+
+
+APPLIED = InjectionContext("shop", applied_groups=frozenset({applied_groups.entry("default.shop", "redis.default")}))
+
+
+@pytest.mark.parametrize(
+    ("annotations", "container", "expected"),
+    [
+        ({}, {}, WAITS),
+        ({"group": "blue"}, {}, IGNORED),
+        ({"ring": "other"}, {}, IGNORED),
+        ({"wait_for_ring": "false"}, {}, IGNORED),
+        ({"peer": "vm.example.com"}, {}, IGNORED),
+        ({}, mounted_at("/hab/sup"), IGNORED),
+    ],
+)
+def test_only_pods_of_a_group_with_applied_values_wait_by_default(annotations, container, expected):
+    assert outcome_of(a_pod(with_redis(**annotations), **container), APPLIED) == expected
+
+
+@pytest.mark.parametrize(("then", "now"), [(APPLIED, InjectionContext("shop")), (InjectionContext("shop"), APPLIED)])
+def test_running_pod_is_not_outdated_by_applied_values(then, now):
+    assert inject(patched(a_pod(), then), replace(now, pod_exists=True)).operations == []

@@ -185,7 +185,7 @@ def test_script_has_nothing_that_flux_or_the_kubelet_would_replace():
         (a_pod(with_redis(config_from_env="a=POD_IP"), **READ_ONLY, **OWN_PROBE), True),
         (a_pod(with_redis(topology="leader", ready_port="6379", shutdown_timeout="60"), **READ_ONLY), True),
         (a_pod(with_redis(ready_port="6379"), **READ_ONLY), True),
-        (with_volume(with_redis(ready_port="6379", shutdown_timeout="20"), "/hab/sup", {"emptyDir": {}}), False),
+        (with_volume(with_redis(ready_port="6379", shutdown_timeout="20"), "/hab/sup", {"emptyDir": {}}), True),
         (with_volume(with_redis(**STOPPED_LEADER), "/hab/sup", {"emptyDir": {}}), True),
         (with_volume(with_redis(), "/hab/sup/default", {"emptyDir": {}}), True),
         (with_volume(with_redis(), "/hab/sup", {"persistentVolumeClaim": {"claimName": "c"}}), False),
@@ -202,12 +202,12 @@ def test_state_is_discarded_where_a_volume_would_keep_it(pod, discards):
         (a_pod(LEADER), {}, True),
         (a_pod(LEADER), {"hostIPC": True}, False),
         (a_pod(with_redis(topology="leader", stateless="true")), {}, False),
-        (a_pod(with_redis(topology="leader", ready_port="6379", shutdown_timeout="60")), {}, False),
+        (a_pod(with_redis(topology="leader", ready_port="6379", shutdown_timeout="60")), {}, True),
         (with_volume(LEADER, "/dev/shm", {"emptyDir": {"medium": "Memory"}}), {}, True),
         (with_volume(LEADER, "/dev/shm", {"hostPath": {"path": "/dev/shm"}}), {}, False),
     ],
 )
-def test_writable_pod_gets_a_script_only_with_data_a_certain_shell_and_its_own_shared_memory(pod, spec, inherits):
+def test_writable_pod_gets_a_script_only_with_data_and_its_own_shared_memory(pod, spec, inherits):
     assert launch_facts(patched(pod | {"spec": pod["spec"] | spec})).renews_member_id is inherits
 
 
@@ -238,11 +238,6 @@ def test_script_uses_a_shell_that_the_pod_needs_anyway(fields, shell):
 @pytest.mark.parametrize(
     ("options", "fields", "advice"),
     [
-        ({}, OWN_PROBE, "set command: [/init.sh]"),
-        ({}, shell_probe("redis-cli"), "set command: [/init.sh]"),
-        ({"ready_port": "6379"}, {}, "set command: [/init.sh]"),
-        ({"ready_port": "6379", "shutdown_timeout": "60"}, OWN_HOOK, "set command: [/init.sh]"),
-        ({"probes": "none"}, {}, "set command: [/init.sh]"),
         ({"entrypoint": "custom"}, {"command": ["hab", "sup", "run", "core/redis"]}, "set command: [/init.sh]"),
         ({"entrypoint": "custom"}, {"command": ["sh", "-c", 'hab-launch run core/redis "$@"', "-"]}, "hab sup run"),
         ({}, {"env": [{"name": "HAB_LAUNCH_BINARY", "value": "/own"}]}, "remove HAB_LAUNCH_BINARY"),
@@ -252,7 +247,7 @@ def test_pod_that_may_not_run_the_script_starts_without_it(options, fields, advi
     def warnings(**more):
         volume = {"volumeMounts": [{"name": "own", "mountPath": "/hab/sup"}]}
         spec = {"volumes": [{"name": "own", "emptyDir": {}}]}
-        pod = a_pod(with_redis(**options, **more), spec=spec, **volume, **fields)
+        pod = a_pod(with_redis(**options, **more, gateway_auth="none"), spec=spec, **volume, **fields)
         assert "habitat-launch-script" not in str(patched(pod))
         return [warning for warning in inject(pod).warnings if "erase newer data" in warning]
 

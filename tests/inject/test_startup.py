@@ -13,7 +13,7 @@ import pytest
 
 from testbed.controlplane.client import wait_for
 from testbed.samples.other_webhooks import add_proxy
-from testbed.samples.pods import a_pod, in_shop, injected, patched, problems, with_redis
+from testbed.samples.pods import a_pod, in_shop, injected, left_open, patched, problems, with_redis
 from tests.support.platforms import needs_proc
 from tests.support.script_facts import startup_facts
 from webhook.inject import known_scripts, startup
@@ -51,7 +51,6 @@ def test_named_port_is_required_and_needs_no_shell(value: str, port: int) -> Non
     assert probe_of(pod)["tcpSocket"] == {"port": port}
 
 
-EXPORTED = "registry.example.com/core/redis:7.0.15-20260101000000"
 MESHES = {
     "sidecar": add_proxy,
     "native sidecar": lambda pod: pod["spec"].update(
@@ -62,11 +61,9 @@ MESHES = {
 
 
 @pytest.mark.parametrize("mesh", MESHES.values(), ids=MESHES)
-@pytest.mark.parametrize(
-    ("container", "has_shell"), [({"image": EXPORTED}, False), ({"command": ["/init.sh"]}, True), ({}, False)]
-)
+@pytest.mark.parametrize(("container", "has_shell"), [({"command": ["/opt/wrapper"]}, False), ({}, True)])
 def test_named_port_is_checked_behind_a_proxy_or_gets_a_warning(mesh, container, has_shell) -> None:
-    pod = a_pod(with_redis(ready_port="http"), ports=[HTTP], **container)
+    pod = left_open(a_pod(with_redis(ready_port="http", entrypoint="custom"), ports=[HTTP], **container))
     mesh(pod)
     result, outcome = injected(pod)
     assert startup.required_port(result["startupProbe"], startup_facts(patched(pod))) == 8080
@@ -109,7 +106,7 @@ def test_default_port_applies_only_to_containers_that_declare_it(default: str) -
     ids=["turned off", "no readiness probe", "own readiness probe", "native sidecar"],
 )
 def test_startup_probe_only_waits_for_the_supervisor_where_the_user_decides(pod: dict[str, Any]) -> None:
-    assert GATEWAY.items() <= probe_of(pod).items()
+    assert GATEWAY.items() <= probe_of(left_open(pod)).items()
 
 
 @pytest.mark.parametrize("pod", [{"startupProbe": OWN_PROBE}, {}], ids=["own startup probe", "no startup probe"])
@@ -127,14 +124,16 @@ def test_named_port_without_effect_gets_a_warning(pod: dict[str, Any]) -> None:
         (["/opt/wrapper"], None),
     ],
 )
-def test_script_is_injected_only_if_the_image_is_known_to_have_a_shell(command: list[str], shell: str | None) -> None:
-    container, outcome = injected(a_pod(with_redis(entrypoint="custom"), command=command, ports=[HTTP]))
+def test_script_is_injected_only_if_the_image_has_a_shell(command: list[str], shell: str | None) -> None:
+    container, outcome = injected(
+        a_pod(with_redis(entrypoint="custom", gateway_auth="none"), command=command, ports=[HTTP])
+    )
     assert container["startupProbe"].get("exec", {"command": [None]})["command"][0] == shell
     assert any("may have no shell" in warning for warning in outcome.warnings) is (shell is None)
 
 
 def test_script_has_nothing_that_the_kubelet_replaces() -> None:
-    text = startup.script("web", [80])
+    text = probe_of(a_pod(ports=[HTTP]))["exec"]["command"][-1]
     assert "$$" not in text
     assert text.count("$(") == text.count("$((")
 
@@ -211,6 +210,48 @@ def test_script_waits_for_all_ports_but_not_forever(service: Service, monkeypatc
     monkeypatch.setattr(startup, "OPTIONAL_PORT_SECONDS", 0)
     assert service.failure(*ports) == ""
     assert service.failure(ports[0], required=True) == f"the service does not listen on port {ports[0]} yet"
+
+
+ANY, LOCAL, ANY_6 = "00000000", "0100007F", "0" * 32
+SUPERVISOR = [(ANY, 9631), (ANY, 9638), (LOCAL, 9632)]
+TUNNEL = {"name": "tunnel", "image": "i"}
+
+
+@pytest.mark.parametrize(
+    ("tcp", "udp", "neighbors", "options", "is_ready"),
+    [
+        pytest.param([], [(ANY, 9638), (ANY, 40000)], [], {}, False, id="nothing"),
+        pytest.param([(ANY, 8080)], [], [], {}, True, id="declared"),
+        pytest.param([("0501000A", 9090)], [], [], {}, True, id="another port"),
+        pytest.param([(ANY_6, 9090)], [], [], {}, True, id="IPv6"),
+        pytest.param([], [(ANY, 8080)], [], {}, True, id="declared without its protocol"),
+        pytest.param([(LOCAL, 8080)], [], [], {}, False, id="loopback"),
+        pytest.param([("0" * 24 + "01000000", 8080)], [], [], {}, False, id="loopback in IPv6"),
+        pytest.param([("0" * 16 + "FFFF0000" + LOCAL, 8080)], [], [], {}, False, id="mapped loopback"),
+        pytest.param([(LOCAL, 8080)], [], [TUNNEL], {}, True, id="loopback beside a tunnel"),
+        pytest.param([], [], [TUNNEL], {}, False, id="only a tunnel"),
+        pytest.param([(ANY, 15006), (LOCAL, 15000)], [], [], {}, False, id="only a mesh"),
+        pytest.param([(ANY, 15006), (LOCAL, 8080)], [], [], {}, True, id="loopback behind a mesh"),
+        pytest.param([], [], [], {"topology": "leader"}, True, id="passive follower"),
+    ],
+)
+@needs_proc
+def test_script_never_passes_before_other_pods_can_reach_a_port(
+    service, tmp_path, monkeypatch, tcp, udp, neighbors, options, is_ready
+):
+    """The tables have the form of Linux, because other tests listen on this machine."""
+    monkeypatch.setattr(startup, "OPTIONAL_PORT_SECONDS", 0)
+    for table, sockets, state in (("tcp", [*SUPERVISOR, *tcp], "0A"), ("udp", udp, "07")):
+        for suffix, length in (("", 8), ("6", 32)):
+            rows = [
+                f"0: {at}:{port:04X} {'0' * length}:0000 {state} 0:0\n" for at, port in sockets if len(at) == length
+            ]
+            (tmp_path / f"{table}{suffix}").write_text("sl local_address rem_address st\n" + "".join(rows))
+    pod = a_pod(with_redis(container="app", **options), ports=[HTTP])
+    pod["spec"]["containers"] += neighbors
+    text = probe_of(pod)["exec"]["command"][-1].replace("/hab/svc/redis/PID", str(service.file))
+    result = subprocess.run([*service.shell, "-c", text.replace("/proc/net", str(tmp_path))], capture_output=True)
+    assert (result.returncode, b"no port that other pods can reach" in result.stdout) == (not is_ready, not is_ready)
 
 
 @needs_proc

@@ -83,5 +83,6 @@ class ContextBuilder:
             rules=rules_for(request.pod),
             rules_before=rules_for(before) if isinstance(before, dict) else None,
             keyless_rings=self.keyless.current if self.keyless else frozenset(),
+            applied_groups=self.keyless.applied_groups if self.keyless else frozenset(),
             mesh_settings=namespace.mesh_settings if namespace else {},
         )

@@ -11,23 +11,26 @@ from collections.abc import Callable
 from webhook.common.kube.client import Client
 from webhook.common.kube.informer import Informer
 from webhook.common.kube.paths import path_to
-from webhook.common.objects import keyless
+from webhook.common.objects import applied_groups, keyless
 from webhook.common.runtime.log import Log
 
 MAX_WAIT_SECONDS = 60.0
 """How long a new server waits for the list. Pod creation must not depend on the controller for longer."""
 
+type _Lists = tuple[frozenset[str] | None, frozenset[str]]
+
 
 class KeylessRings:
     """A cache of the list. The last one stays in force if the ConfigMap is deleted or the API server is unreachable.
 
-    `current` contains each ring as "name.namespace".
+    `current` contains each ring as "name.namespace". `applied_groups` is the ConfigMap's second list.
     """
 
     def __init__(
         self, client: Client, namespace: str, name: str, log: Log, *, clock: Callable[[], float] = time.monotonic
     ) -> None:
         self.current: frozenset[str] = frozenset()
+        self.applied_groups: frozenset[str] = frozenset()
         self._source = f"the ConfigMap {namespace}/{name}"
         self._log = log
         self._clock = clock
@@ -36,7 +39,7 @@ class KeylessRings:
         self._informer = Informer(
             client,
             path_to("/api/v1/namespaces", namespace, "configmaps"),
-            keyless.read,
+            lambda config_map: (keyless.read(config_map), applied_groups.read(config_map)),
             self._on_change,
             name="keyless rings",
             fields=f"metadata.name={name}",  # RBAC allows a watch of one name only with this selector
@@ -59,6 +62,6 @@ class KeylessRings:
         self._log("warning", f"{reason}; new pods of such rings may wait for a key until it does")
         return None
 
-    def _on_change(self, _old: frozenset[str] | None, new: frozenset[str] | None) -> None:
-        if new is not None:
-            self.current, self._ready = new, True
+    def _on_change(self, _old: _Lists | None, new: _Lists | None) -> None:
+        if new is not None and new[0] is not None:
+            self.current, self.applied_groups, self._ready = new[0], new[1], True

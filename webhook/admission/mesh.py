@@ -30,7 +30,7 @@ def _check_ready_port(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
     spec, bypass = reviewed.outcome.spec, find_bypass(reviewed.template, reviewed.context)
     if not (spec and bypass) or spec.options.ready_port == "auto" or has_proxy(reviewed.template):
         return
-    if reviewed.container.get("startupProbe") or (reviewed.outcome.shell and reviewed.outcome.shell.is_known):
+    if reviewed.container.get("startupProbe") or (reviewed.outcome.shell and reviewed.outcome.shell.path):
         return
     port = mapping(mapping(reviewed.injected_container, "startupProbe"), "tcpSocket").get("port")
     if port and not bypass.includes(port):

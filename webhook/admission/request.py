@@ -144,7 +144,7 @@ def parse_deletion_review(body: bytes) -> DeletionRequest:
 
 
 def _kube_object(value: Mapping[str, Any]) -> KubeObject:
-    return KubeObject(value, (), string(value, "apiVersion"), string(value, "kind"))
+    return KubeObject(value, (), string(value, "apiVersion"), _printable_name(value, "kind"))
 
 
 def _count_values(body: bytes) -> int:

@@ -23,12 +23,11 @@ from webhook.inject import Outcome
 from webhook.inject.annotations.container import OWN_KEY_FLAGS, OWN_KEY_VARIABLES
 from webhook.inject.annotations.context import InjectionContext
 from webhook.inject.annotations.options import BY_NAME, WORKLOAD_OPTIONS, Options
-from webhook.inject.annotations.spec import SupervisorSpec
+from webhook.inject.annotations.spec import Gateway, SupervisorSpec
 from webhook.inject.annotations.toml_syntax import check_inline
 from webhook.inject.decide import INJECTION_LABEL, has_habitat_annotations
 from webhook.inject.lifecycle import STOP_SECONDS
 from webhook.inject.patch import dry_run_patch
-from webhook.inject.probes import GATEWAY_TOKEN_VARIABLE
 from webhook.inject.reasons import Reason
 from webhook.inject.unread_labels import settings_in_labels
 from webhook.inject.workloads import KubeObject
@@ -199,7 +198,7 @@ def _can_become_leader(reviewed: ReviewedWorkload, spec: SupervisorSpec) -> bool
     """Return whether a single pod has peers elsewhere, or the controller can appoint it."""
     if spec.options.discovery != "managed":
         return _has_external_peers(reviewed, spec.options)
-    return not (_has_own_key(reviewed, spec) or _has_own_token(reviewed, spec))
+    return not (_has_own_key(reviewed, spec) or spec.gateway is Gateway.OWN_TOKEN)
 
 
 def _has_own_key(reviewed: ReviewedWorkload, spec: SupervisorSpec) -> bool:
@@ -215,17 +214,9 @@ def _check_own_key(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
         yield {}
 
 
-def _has_own_token(reviewed: ReviewedWorkload, spec: SupervisorSpec) -> bool:
-    if spec.has_managed_token:
-        return False
-    return bool(spec.options.gateway_auth_secret) or any(
-        v.get("name") == GATEWAY_TOKEN_VARIABLE for v in sequence(reviewed.container, "env")
-    )
-
-
 def _check_gateway_token(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
     spec = reviewed.outcome.spec
-    if spec and reviewed.has_leader_topology and _has_own_token(reviewed, spec):
+    if spec and reviewed.has_leader_topology and spec.gateway is Gateway.OWN_TOKEN:
         yield {}
 
 

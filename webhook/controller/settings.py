@@ -55,7 +55,7 @@ class ControllerSettings(CoreSettings):
     )
     start_rollouts: bool = setting(
         default=False,
-        doc="Start a rollout when the configuration of a workload with config-update: rollout has changed. Requires "
+        doc="Start a rollout when the configuration of a workload has changed, except in live mode. Requires "
         "permission to patch workloads.",
     )
     gossip: str = setting(

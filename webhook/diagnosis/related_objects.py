@@ -30,6 +30,7 @@ from webhook.inject.annotations.binds import EXPORTS_TABLE, ServiceBind
 from webhook.inject.annotations.config_from_env import CONFIG_FROM_ENV, entry_variables
 from webhook.inject.annotations.options import Options
 from webhook.inject.annotations.shape import ListOf, MapOf, ObjectOf, type_problems
+from webhook.inject.annotations.spec import Gateway
 from webhook.inject.annotations.toml_syntax import parse_toml
 from webhook.inject.files import CONFIG_VOLUME
 from webhook.inject.namespaces import Namespace
@@ -108,9 +109,12 @@ class RelatedObjects:
             if (raw := self._find(*source)) and key not in {*mapping(raw, "data"), *mapping(raw, "binaryData")}:
                 reason = missing_key(source.kind, source.name, key)
                 yield Finding(reason.cause, reason.message, advice="Add the key, or correct the name.")
-        variables = ConfigVariables.read(entry_variables(spec.options), reviewed.injected_container)
+        has_own_token = spec.gateway is Gateway.OWN_TOKEN
+        variables = ConfigVariables.read(
+            entry_variables(spec.options), reviewed.injected_container, has_own_token=has_own_token
+        )
         for reason in dict.fromkeys(variables.problems(partial(self._values, pod.namespace), _PLACEHOLDER.search)):
-            if reason.cause is Cause.CONFIG_VARIABLE:  # A missing key is reported above.
+            if reason.cause in (Cause.CONFIG_VARIABLE, Cause.TOKEN_EMPTY):  # A missing key is reported above.
                 yield Finding(reason.cause, reason.message)
         yield from self._overridden_settings(spec.options, pod)
         yield from self._unresolved_members(reviewed)

@@ -1,4 +1,4 @@
-"""Find out whether a container would get the variables that `habitat.sh/config-from-env` names.
+"""Find out whether a container would get its gateway's token, and the variables of `habitat.sh/config-from-env`.
 
 The kubelet reads `envFrom` and then `env`, and the last definition wins. It skips an optional reference whose object or
 key is missing (kubernetes/kubernetes, pkg/kubelet/kubelet_pods.go, `makeEnvironmentVariables`).
@@ -14,6 +14,7 @@ from webhook.common.findings.pod_causes import Cause
 from webhook.common.objects.raw import mapping, sequence, string
 from webhook.diagnosis.status.causes import UnreadyReason, missing_key, missing_reference
 from webhook.inject.annotations.config_from_env import CONFIG_FROM_ENV, Variable
+from webhook.inject.annotations.spec import GATEWAY_TOKEN_VARIABLE
 from webhook.inject.annotations.variables import referenced_names
 
 Values = Mapping[str, str | None]
@@ -41,18 +42,26 @@ class ConfigVariables:
     """The entries of `env` by name."""
     env_from: Sequence[Mapping[str, Any]] = ()
 
+    token: Mapping[str, Any] = field(default_factory=dict)
+    """The reference to the key of a Secret that has the user's own token for the gateway."""
+
     @classmethod
-    def read(cls, needed: Sequence[Variable], container: Mapping[str, Any]) -> ConfigVariables:
+    def read(cls, needed: Sequence[Variable], container: Mapping[str, Any], *, has_own_token: bool) -> ConfigVariables:
         """Keep what a container declares about some variables."""
         env: dict[str, list[Mapping[str, Any]]] = {variable.name: [] for variable in needed}
+        token: Mapping[str, Any] = {}
         for entry in sequence(container, "env"):
             env.get(string(entry, "name"), []).append(entry)
-        return cls(needed, env, sequence(container, "envFrom") if needed else ())
+            if has_own_token and entry.get("name") == GATEWAY_TOKEN_VARIABLE:
+                token = mapping(mapping(entry, "valueFrom"), "secretKeyRef")
+        return cls(needed, env, sequence(container, "envFrom") if needed else (), token)
 
     def problems(
         self, find: Find, is_placeholder: Callable[[str], object] = lambda _: False
     ) -> Iterator[UnreadyReason]:
         """Yield the reasons why the container would not start. None of them quotes a value."""
+        if self.token:
+            yield from _token_problems(string(self.token, "name"), string(self.token, "key"), find, is_placeholder)
         for variable in self.needed:
             value = next(self._definitions(variable.name, find), _unusable(variable, "not set"))
             if isinstance(value, UnreadyReason):
@@ -88,15 +97,25 @@ class ConfigVariables:
                         yield missing_reference(kind, source)
 
 
+def _token_problems(
+    secret: str, key: str, find: Find, is_placeholder: Callable[[str], object]
+) -> Iterator[UnreadyReason]:
+    """Report a token that stops the Supervisor, or that no request can match (testbed/supervisor.md#gateway)."""
+    token = (find("Secret", secret) or {}).get(key)
+    if token is not None and token.split() != [token] and not is_placeholder(token):
+        what = "has a space or a line break" if token else "is empty"
+        yield UnreadyReason(Cause.TOKEN_EMPTY, f"the gateway's token in the key {key} of the Secret {secret} {what}")
+
+
 def _unusable(variable: Variable, what: str) -> UnreadyReason:
     return UnreadyReason(Cause.CONFIG_VARIABLE, f"the variable {variable.name} of {CONFIG_FROM_ENV} is {what}")
 
 
 def key_references(entry: Mapping[str, Any]) -> Iterator[tuple[str, Mapping[str, Any]]]:
     """Yield the kind of object and the reference, if an entry of `env` takes its value from a key."""
-    for field_name, kind in _KEY_REFERENCES.items():
-        if reference := mapping(mapping(entry, "valueFrom"), field_name):
-            yield kind, reference
+    for field_name in (source := mapping(entry, "valueFrom")):
+        if field_name in _KEY_REFERENCES and (reference := mapping(source, field_name)):
+            yield _KEY_REFERENCES[field_name], reference
 
 
 def read_values(kind: str, raw: Mapping[str, Any]) -> dict[str, str | None]:

@@ -33,6 +33,8 @@ class EarlierChoices(NamedTuple):
     edited_timeouts: Mapping[str, int] = MappingProxyType({})
     """The timeout of each injected probe whose timing the user has edited, by its field."""
 
+    waits_for_ring: bool = False
+
     @classmethod
     def from_container(
         cls, container: Mapping[str, Any], record: InjectionRecord, wrapper: tuple[str, ...]
@@ -50,6 +52,9 @@ class EarlierChoices(NamedTuple):
             avoids_sleep_action=has_hook and (is_emptied(hook) or only_sleeps),
             wrapper=wrapper,
             edited_timeouts={name: _timeout(container[name]) for name in edited},
+            waits_for_ring=any(
+                facts and facts.waits_for_ring for facts in map(ScriptFacts.from_json, record.scripts.values())
+            ),
         )
 
 

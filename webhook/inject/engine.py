@@ -27,6 +27,7 @@ from webhook.inject import (
     ports,
     probes,
     record,
+    ring_wait,
     volumes,
 )
 from webhook.inject.annotations.command_line import CommandLine, parse_command_line, with_wrapper
@@ -74,8 +75,11 @@ def inject(pod: Pod, situation: InjectionContext | None = None) -> Outcome:
         if not problems:
             raise
         outcome = Outcome(Reason.INVALID, [], problems=problems, docs_url=context.settings.docs_url)
-    if outcome.reason is Reason.INVALID and not has_habitat_annotations(pod):
-        # Only a policy or a namespace has asked for this injection, so the pod is skipped instead of refused.
+    if outcome.reason is Reason.INVALID and not (
+        has_habitat_annotations(pod) or gateway.cannot_close(outcome.problems)
+    ):
+        # Only a policy or a namespace has asked for this injection, so the pod is skipped instead of refused. That
+        # would be no cure for a gateway, which would stay open.
         locations = ", ".join(dict.fromkeys(problem.where for problem in outcome.problems))
         return Outcome(Reason.UNSUITABLE, [], audit=(f"not injected because of {locations}",))
     return outcome
@@ -191,31 +195,19 @@ def _inject_bare_pod(pod: Pod, context: InjectionContext, earlier: EarlierChoice
     if not outcome.problems or not rules.defaults:
         return outcome
 
-    closes = _closes_gateway(rules.defaults)
-
     def attempt(layers: tuple[Layer, ...]) -> Outcome:
-        reduced, ignored = (
-            replace(context, rules=replace(rules, defaults=layers)),
-            closes and not _closes_gateway(layers),
-        )
-        return _Injection(pod, reduced, earlier=earlier, ignores_gateway_default=ignored).run()
+        return _Injection(pod, replace(context, rules=replace(rules, defaults=layers)), earlier=earlier).run()
 
     return drop_conflicting(outcome, rules.defaults, approximate_size(pod), attempt)
-
-
-def _closes_gateway(defaults: tuple[Layer, ...]) -> bool:
-    return next((layer.values["gateway-auth"] for layer in defaults if "gateway-auth" in layer.values), "") == "managed"
 
 
 class _Injection:
     """One injection into a pod that has no injected parts."""
 
-    def __init__(
-        self, pod: Pod, context: InjectionContext, *, earlier: EarlierChoices, ignores_gateway_default: bool = False
-    ) -> None:
+    def __init__(self, pod: Pod, context: InjectionContext, *, earlier: EarlierChoices) -> None:
         self.pod = pod
         self.context = context
-        self.earlier, self.ignores_gateway_default = earlier, ignores_gateway_default
+        self.earlier = earlier
         self.metadata = mapping(pod, "metadata")
         self.annotations = mapping(self.metadata, "annotations")
         self.spec = mapping(pod, "spec")
@@ -245,6 +237,8 @@ class _Injection:
         spec = resolve(self.annotations, self.context, own_settings, self.collector)
         if spec is None:
             return self._refuse(target.name)
+        if ring_wait.has_applied_values(spec, self.context, has_waited=self.earlier.waits_for_ring):
+            spec = spec._replace(has_applied_values=True)
         annotations, shell = self._write_patch(spec, target, own_settings)
         if self.context.rules.has_conditions:
             values = indirect_values.find(self.pod, target, own_settings, spec, shell, self.context.namespace)
@@ -317,13 +311,13 @@ class _Injection:
             patch.created.append("metadata")
 
         # Plan the probes, volumes and scripts first, because the environment depends on them.
-        shell = find_shell(container, spec.options)
-        new_probes, shell = probes.plan(
-            target, spec, collector, pod=self.pod, env=own_settings.env, shell=shell, earlier=self.earlier
-        )
+        own_shell = find_shell(container, spec)
+        new_probes, shell = probes.plan(target, spec, collector, pod=self.pod, shell=own_shell, earlier=self.earlier)
+        gateway.check_probes(spec, own_shell, new_probes, collector)
         identity = filesystem.identity_of(self.spec, container)
         storage = volumes.Storage(own_settings.mounts)
-        files.prepare(spec, self.pod, self.context.claim_templates, storage, collector)
+        copies_once = files.copies_once(spec, shell, own_settings.mounts)
+        files.prepare(spec, self.pod, self.context.claim_templates, storage, collector, once=copies_once)
         membership.prepare(spec, storage)
         copy_shell = image_files.shell_for_copy(spec.options, shell, identity, storage)
         can_launch = launch_script.can_run(container)
@@ -333,7 +327,7 @@ class _Injection:
         if not identity.root:
             filesystem.check_home(target, self.spec, storage, home, collector)
         filesystem.check_mounts(target, self.spec, spec, identity, storage, collector)
-        copier = files.build_copier(target, identity, spec.options, settings)
+        copier = files.build_copier(target, identity, spec.options, shell, settings, once=copies_once)
         copy = image_files.prepare(copy_shell, spec.service, target, self.pod, identity, storage, settings)
         script = launch_script.prepare(patch, spec, target, self.pod, shell, copy, storage, collector)
 
@@ -354,9 +348,11 @@ class _Injection:
             args.write(patch, target.path, container, merged_args)
             if command or user_args:
                 self.command_line = command_line_sums(command, merged_args)
-        token = self._managed_token(spec, target, own_settings, ring, shell) if spec.has_managed_token else ()
+        token_secret = ring.token_secret_in(self.context.namespace)
+        gateway.check(self.pod, spec, own_settings, token_secret, self.context, collector)
+        token = gateway.desired_variables(spec, own_settings, token_secret)
         variables = env.desired_variables(spec, ring_service, key_secret, home, token, has_launch_script=bool(script))
-        overrides = gateway.log_overrides(own_settings) if token else []
+        overrides = gateway.log_overrides(own_settings) if spec.gateway.has_token else []
         env.write(patch, target, own_settings.env, variables, collector, overrides=overrides)
 
         # Add what Kubernetes needs to run it.
@@ -365,7 +361,8 @@ class _Injection:
             ports.check_neighbors(neighbors, spec, collector)
             check_other_supervisors(neighbors, collector)
         probes.write(patch, target, new_probes)
-        lifecycle.write(patch, target, self.spec, spec, shell, collector, as_command=self.earlier.avoids_sleep_action)
+        rules, as_command = self.context.rules, self.earlier.avoids_sleep_action
+        lifecycle.write(patch, target, self.spec, spec, shell, rules, collector, as_command=as_command)
         volumes.write(patch, target, self.spec, storage, collector, size_limit=settings.empty_dir_size_limit)
         first = fs_group.write(
             patch, self.spec, container, spec, storage, collector, shell=shell.path, settings=settings
@@ -378,18 +375,6 @@ class _Injection:
             member_dns.write(patch, self.spec, self.context, collector)
         check_pod(self.spec, spec.options.discovery, collector, is_sidecar=target.native_sidecar)
         return eviction.desired_annotations(self.pod, spec, storage, collector) | script, shell
-
-    def _managed_token(
-        self, spec: SupervisorSpec, target: Target, own_settings: ContainerSettings, ring: Ring, shell: Shell
-    ) -> list[env.Variable]:
-        """Check that the pod can use the managed gateway token, and return the variables for it."""
-        secret = ring.token_secret_in(self.context.namespace)
-        is_forced = any("gateway-auth" in layer.values for layer in self.context.rules.forced)
-        is_default = not is_forced and gateway.GATEWAY_AUTH not in self.annotations
-        gateway.check(self.pod, spec, own_settings, secret, self.collector)
-        if is_default:
-            gateway.check_default(target, spec, shell, self.collector)
-        return gateway.desired_variables(secret)
 
     def _write_record(self, spec: SupervisorSpec, target: Target, annotations: dict[str, str]) -> InjectionRecord:
         """Record in the pod what was written into it."""
@@ -409,7 +394,6 @@ class _Injection:
             created=patch.created,
             sums=sums,
             ports=ports.explicit_ports(spec),
-            ignores_gateway_default=self.ignores_gateway_default,
             scripts=patch.scripts,
         )
         patch.set_members(self.metadata, "/metadata", "annotations", {**annotations, INJECTED: new_record.text()})

@@ -14,7 +14,7 @@ from webhook.inject.annotations.consistency import config_variable
 from webhook.inject.annotations.declaration import option_text
 from webhook.inject.annotations.options import ENV_OPTIONS, LISTEN_OPTIONS, SECRET_OPTIONS
 from webhook.inject.annotations.problems import ProblemCollector
-from webhook.inject.annotations.spec import SupervisorSpec, listen_port
+from webhook.inject.annotations.spec import Gateway, SupervisorSpec, listen_port
 from webhook.inject.annotations.variables import escape_references
 from webhook.inject.patch import Patch, covers
 from webhook.inject.target import Target
@@ -40,7 +40,7 @@ def desired_variables(
     """Return the variables that configure the Supervisor.
 
     `ring_service` is the DNS name of the ring's headless Service, and `key_secret` is the Secret with the ring's
-    managed key. HOME is left unchanged if `home` is None. `token` has the variables of the managed gateway token.
+    managed key. HOME is left unchanged if `home` is None. `token` has the variables of `gateway.py`.
     """
     options, flags = spec.options, spec.command.flags
     desired = [_from_field(*_POD_IP), _from_field("POD_NAME", "metadata.name")]
@@ -73,12 +73,13 @@ def desired_variables(
 
 def _listen_variables(spec: SupervisorSpec) -> list[Variable]:
     options = spec.options
+    # [::] also accepts IPv4, but fails where the kernel has no IPv6 (testbed/supervisor.md#gateway).
+    http_host = "127.0.0.1" if spec.gateway is Gateway.LOOPBACK else "[::]" if spec.ipv6 else "0.0.0.0"  # noqa: S104
     addresses = {
         # --local-gossip-mode cannot be used together with a listen address, even from the environment
         # (testbed/supervisor.md#command-line).
         "gossip-port": "" if options.discovery == "none" else f"0.0.0.0:{listen_port(options)}",
-        # [::] also accepts IPv4, but fails where the kernel has no IPv6 (testbed/supervisor.md#gateway).
-        "http-port": f"[::]:{options.http_port}" if spec.ipv6 else f"0.0.0.0:{options.http_port}",
+        "http-port": f"{http_host}:{options.http_port}",
         "ctl-port": f"127.0.0.1:{options.ctl_port}",
     }
     return [

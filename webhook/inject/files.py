@@ -2,10 +2,10 @@
 
 Configuration is mounted as a directory, because changes never reach a subPath (testbed/supervisor.md#configuration).
 Files are copied, because the Supervisor changes their owner, which is not possible in a mounted Secret
-(testbed/supervisor.md#users). With `config-update: rollout`, the configuration is copied, too.
+(testbed/supervisor.md#users). Unless a pod has `config-update: live`, the configuration is copied, too.
 """
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from webhook.common.findings.pod_warnings import PodWarning
@@ -21,6 +21,7 @@ from webhook.inject.annotations.spec import SupervisorSpec
 from webhook.inject.filesystem import Identity
 from webhook.inject.init_containers import SECURITY_FIELDS, USER_FIELDS
 from webhook.inject.privileges import capabilities_in
+from webhook.inject.shell import DEFAULT_PATH, Shell
 from webhook.inject.target import Target
 from webhook.inject.volumes import Storage
 
@@ -34,18 +35,24 @@ _CONFIG_ITEMS = [{"key": USER_TOML, "path": USER_TOML}]
 
 
 def prepare(
-    spec: SupervisorSpec, pod: Mapping[str, Any], claims: frozenset[str], storage: Storage, collector: ProblemCollector
+    spec: SupervisorSpec,
+    pod: Mapping[str, Any],
+    claims: frozenset[str],
+    storage: Storage,
+    collector: ProblemCollector,
+    *,
+    once: bool,
 ) -> None:
-    """Add the volumes and mounts for configuration, files and data to `storage`."""
+    """Add the volumes and mounts for configuration, files and data to `storage`. `once` is from `copies_once`."""
     options, service = spec.options, spec.service
     if options.config_secret:
         storage.add_volume(CONFIG_VOLUME, {"secret": {"secretName": options.config_secret, "items": _CONFIG_ITEMS}})
     elif options.config_map:
         storage.add_volume(CONFIG_VOLUME, {"configMap": {"name": options.config_map, "items": _CONFIG_ITEMS}})
-    if _copies_once(options):
+    if once:
         storage.add_volume(CONFIG_COPY_VOLUME, {"emptyDir": {}})
     if options.config_secret or options.config_map:
-        volume = CONFIG_COPY_VOLUME if _copies_once(options) else CONFIG_VOLUME
+        volume = CONFIG_COPY_VOLUME if once else CONFIG_VOLUME
         storage.add_mount(volume, f"/hab/user/{service}/config", read_only=True)
     if options.files_secret:
         storage.add_volume(FILES_VOLUME, {"secret": {"secretName": options.files_secret}})
@@ -81,15 +88,12 @@ def _claim_volume(claim: str, pod: Mapping[str, Any], storage: Storage, collecto
     return _DATA_VOLUME
 
 
-def _copies_once(options: Options) -> bool:
-    return options.config_update == "rollout" and bool(
-        options.config_secret or options.config_map or options.files_secret
-    )
-
-
-def needs_copier(options: Options) -> bool:
-    """Return whether a pod gets the init container that copies its Secrets and ConfigMaps."""
-    return bool(options.files_secret) or _copies_once(options)
+def copies_once(spec: SupervisorSpec, shell: Shell, mounts: Iterable[str]) -> bool:
+    """Return whether a pod keeps its first copy of its Secrets and ConfigMaps. `mounts` are the container's own."""
+    options = spec.options
+    if options.config_update == "live" or not (options.config_secret or options.config_map or options.files_secret):
+        return False
+    return bool(options.files_secret) or "config_update" in spec.sources or init_containers.can_run(shell.path, mounts)
 
 
 def security_context(
@@ -119,20 +123,21 @@ def security_context(
 
 
 def build_copier(
-    target: Target, identity: Identity, options: Options, settings: EngineSettings
+    target: Target, identity: Identity, options: Options, shell: Shell, settings: EngineSettings, *, once: bool
 ) -> dict[str, Any] | None:
     """Return the init container that makes the copies, or None if there are none."""
-    if not needs_copier(options):
+    if not (once or options.files_secret):
         return None
     steps, mounts = [copy_script.COPY], _copy_mounts(FILES_VOLUME, COPIER) if options.files_secret else []
-    once_in = f"/{CONFIG_COPY_VOLUME}" if _copies_once(options) else ""
+    once_in = f"/{CONFIG_COPY_VOLUME}" if once else ""
     if once_in and (options.config_secret or options.config_map):
         mounts += _copy_mounts(CONFIG_VOLUME, CONFIG_COPY_VOLUME)
         steps.append(copy_script.require_utf8(f"{once_in}/{USER_TOML}"))
     directories = [mount["mountPath"] for mount in mounts]
     if once_in and once_in not in directories:
         mounts.append({"name": CONFIG_COPY_VOLUME, "mountPath": once_in})
-    command = ["/bin/sh", "-c", copy_script.script(steps, once_in), "copy", *directories]
+    path = DEFAULT_PATH if options.files_secret else shell.path
+    command = [path, "-c", copy_script.script(steps, once_in), "copy", *directories]
     security = security_context(target, identity, settings)
     return init_containers.build(COPIER, target.container, command, security, mounts)
 

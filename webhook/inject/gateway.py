@@ -1,26 +1,26 @@
-"""Close the Supervisor's HTTP gateway with the token that the controller creates (`habitat.sh/gateway-auth: managed`).
+"""Close the Supervisor's HTTP gateway, which shows the configuration to any pod (testbed/supervisor.md#gateway).
 
-Every conflict is a problem of that annotation, so a default that would break a pod is ignored with the same reason.
-See testbed/supervisor.md#gateway.
+A pod in a managed ring gets the token that the controller creates. The gateway of any other pod listens on loopback.
+A pod for which that may not work is refused, until it closes its gateway by itself, or says `gateway-auth: none`.
 """
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from webhook.common.names.keys import PREFIX
 from webhook.common.objects.raw import containers_of, mapping, sequence
 from webhook.inject import probes
 from webhook.inject.annotations.container import ContainerSettings
-from webhook.inject.annotations.problems import ProblemCollector
-from webhook.inject.annotations.spec import SupervisorSpec
-from webhook.inject.annotations.variables import escape_references, is_unresolved
+from webhook.inject.annotations.context import InjectionContext
+from webhook.inject.annotations.options import LISTEN_OPTIONS
+from webhook.inject.annotations.problems import Problem, ProblemCollector
+from webhook.inject.annotations.spec import GATEWAY_TOKEN_VARIABLE, Gateway, SupervisorSpec
+from webhook.inject.annotations.variables import escape_references, is_unresolved, possibly_unset_variables
 from webhook.inject.env import Variable, from_secret
 from webhook.inject.mesh import ISTIO_PROBES
-from webhook.inject.probes import GATEWAY_TOKEN_VARIABLE
-from webhook.inject.shell import Evidence, Shell
-from webhook.inject.signs import keeps_entrypoint
-from webhook.inject.target import Target
+from webhook.inject.probes import Probe
+from webhook.inject.shell import Shell
 from webhook.inject.uninject import PROBES
 
 GATEWAY_AUTH = PREFIX + "gateway-auth"
@@ -34,6 +34,10 @@ An empty token leaves the gateway open, and the kubelet only checks that it exis
 token is empty. The Supervisor ignores any other text, and a gateway with zero threads fails before it opens its port.
 """
 
+_LISTEN = next(listen for option, listen in LISTEN_OPTIONS if option.name == "http-port")
+_LOCAL_HOST = re.compile(r"(?:localhost|127\.0\.0\.1|0\.0\.0\.0):")
+_OR_OPEN = f"or set {GATEWAY_AUTH}: none to let any pod read the configuration"
+
 _LOG_MODULES = ("habitat_core::env", "habitat_core", "")
 """The module that logs the token as a warning, followed by those from which it inherits its level."""
 _HIDE_TOKEN = f"{_LOG_MODULES[0]}=off"
@@ -41,44 +45,66 @@ _QUIET_LEVELS = ("off", "error")
 _LEVELS = (*_QUIET_LEVELS, "warn", "info", "debug", "trace")
 
 
-def desired_variables(secret: str) -> list[Variable]:
-    """Return the variable with the token, followed by its guard."""
-    return [from_secret(GATEWAY_TOKEN_VARIABLE, TOKEN_ENTRY, secret), dict(_GUARD)]
+def desired_variables(spec: SupervisorSpec, container: ContainerSettings, secret: str) -> list[Variable]:
+    """Return the variable with the managed token, and the guard of any token, unless the container has that name."""
+    token = [from_secret(GATEWAY_TOKEN_VARIABLE, TOKEN_ENTRY, secret)] if spec.has_managed_token else []
+    may_be_open = spec.options.gateway_auth == "none" and not spec.options.gateway_auth_secret
+    is_guarded = spec.gateway.has_token and not may_be_open and GUARD_VARIABLE not in container.env
+    return [*token, dict(_GUARD)] if is_guarded else token
+
+
+def cannot_close(problems: Sequence[Problem]) -> bool:
+    """Return whether a pod is refused only because its gateway cannot be closed."""
+    return bool(problems) and all(problem.where == GATEWAY_AUTH and not problem.rule for problem in problems)
 
 
 def check(
-    pod: Mapping[str, Any], spec: SupervisorSpec, container: ContainerSettings, secret: str, collector: ProblemCollector
+    pod: Mapping[str, Any],
+    spec: SupervisorSpec,
+    container: ContainerSettings,
+    secret: str,
+    context: InjectionContext,
+    collector: ProblemCollector,
 ) -> None:
-    """Report the settings with which the managed token cannot work."""
-    if not spec.in_ring:
-        what = f"discovery {spec.options.discovery} has no managed token"
-        collector.add_problem(GATEWAY_AUTH, what, f"set {PREFIX}gateway-auth-secret instead")
-    if spec.options.gateway_auth_secret:
-        collector.add_problem(GATEWAY_AUTH, "gateway-auth-secret is also set", "set only one")
-    for variable in desired_variables(secret):
-        if any(entry["name"] == variable["name"] and entry != variable for entry in container.env_entries):
-            collector.add_problem(GATEWAY_AUTH, f"env sets {variable['name']}", "remove the variable")
-    for handler in _handlers_without_token(pod, spec):
-        allowed = f'remove it, or run a command that sends "Authorization: Bearer ${GATEWAY_TOKEN_VARIABLE}"'
-        collector.add_problem(GATEWAY_AUTH, f"{handler} would get 401 from the gateway", allowed)
+    """Report the settings with which the gateway would stay open, or its closing would break the pod."""
+    for what, cure in _conflicts(spec, container, secret):
+        collector.add_problem(GATEWAY_AUTH, what, cure)
+    if spec.gateway.is_closed_by_webhook:
+        need = f'sends "Authorization: Bearer ${GATEWAY_TOKEN_VARIABLE}"' if spec.has_managed_token else "uses loopback"
+        for handler in _locked_out_handlers(pod, spec, context):
+            cure = f"remove it, run a command that {need}, {_OR_OPEN}"
+            collector.add_problem(GATEWAY_AUTH, f"{handler} cannot query a closed gateway", cure)
 
 
-def check_default(target: Target, spec: SupervisorSpec, shell: Shell, collector: ProblemCollector) -> None:
-    """Report a pod in which the probes that send the token may fail. Only its author can know, not a default."""
-    added = {name for name in spec.options.probes if target.container.get(f"{name}Probe") is None}
-    if spec.options.ready_port not in ("auto", "none"):
-        added.discard("startup")  # It checks that port instead of the gateway.
-    if not added or not spec.command.flags.keys().isdisjoint(probes.UNPROBED_FLAGS):
+def _conflicts(spec: SupervisorSpec, container: ContainerSettings, secret: str) -> Iterator[tuple[str, str]]:
+    own_token = [entry for entry in container.env_entries if entry["name"] == GATEWAY_TOKEN_VARIABLE]
+    if spec.has_managed_token:
+        if spec.options.gateway_auth_secret:
+            yield "gateway-auth-secret is also set", "set only one"
+        if any(entry != from_secret(GATEWAY_TOKEN_VARIABLE, TOKEN_ENTRY, secret) for entry in own_token):
+            yield f"env sets {GATEWAY_TOKEN_VARIABLE}", "remove the variable"
+    elif own_token and spec.options.gateway_auth == "managed":
+        if GATEWAY_TOKEN_VARIABLE in possibly_unset_variables(container.env_entries):
+            yield f"env {GATEWAY_TOKEN_VARIABLE} may be empty, which opens the gateway", f"require it, {_OR_OPEN}"
+    elif spec.gateway is Gateway.LOOPBACK and (_LISTEN.flag in spec.command.flags or _LISTEN.variable in container.env):
+        what = f"the container's own {_LISTEN.flag} or {_LISTEN.variable} opens the gateway to other pods"
+        yield what, f"remove that, set {PREFIX}gateway-auth-secret, {_OR_OPEN}"
+
+
+def check_probes(spec: SupervisorSpec, shell: Shell, added: Mapping[str, Probe], collector: ProblemCollector) -> None:
+    """Report a pod whose image may be unable to run the probes of a closed gateway. Only its author can know."""
+    if not spec.gateway.is_closed_by_webhook or spec.states("gateway_auth"):
         return
-    allowed = "if wget in the container can query the gateway, set the annotation on the pod"
-    # Other evidence of a shell does not suggest the `wget` of an exported image.
-    if (
-        not (keeps_entrypoint(target.container) or shell.evidence is Evidence.COMMAND)
-        or spec.options.ready_port == "none"
-    ):
-        collector.add_problem(GATEWAY_AUTH, "the image may have no shell for the probes", allowed)
+    if not any("exec" in probe.action and not probe.facts.checks_process for probe in added.values()):
+        return
+    if not shell.path:
+        what, cure = "the image may have no shell", "it has /bin/sh"
     elif "--certs" in spec.command.flags:
-        collector.add_problem(GATEWAY_AUTH, "the image's wget may not support TLS", allowed)
+        what, cure = "the image's wget may not support TLS", "it does"
+    else:
+        return
+    allowed = f"set {GATEWAY_AUTH}: managed if {cure}, {_OR_OPEN}"
+    collector.add_problem(GATEWAY_AUTH, f"{what}, which the probes of a closed gateway need", allowed)
 
 
 def log_overrides(container: ContainerSettings) -> list[Variable]:
@@ -106,20 +132,28 @@ def _logs_token(directives: str) -> bool:
     return next(levels[module] for module in _LOG_MODULES if module in levels) not in _QUIET_LEVELS
 
 
-def _handlers_without_token(pod: Mapping[str, Any], spec: SupervisorSpec) -> Iterator[str]:
-    """Yield the probes and lifecycle hooks of all containers that visibly query the gateway without its token."""
+def _locked_out_handlers(pod: Mapping[str, Any], spec: SupervisorSpec, context: InjectionContext) -> Iterator[str]:
+    """Yield the probes and lifecycle hooks of all containers that visibly query the gateway, and would fail."""
     address = re.compile(rf":{spec.options.http_port}\b")
+    # In a running pod, Istio has also rewritten the probes of an earlier injection, which the next pod does not get.
+    checks_istio = not context.pod_exists
     moved_request = re.compile(rf'(?<!"tcpSocket":{{)"port":{spec.options.http_port}\b')
     for container in containers_of(pod):
         for variable in sequence(container, "env"):
-            if variable.get("name") == ISTIO_PROBES and moved_request.search(variable.get("value") or ""):
+            if (
+                checks_istio
+                and variable.get("name") == ISTIO_PROBES
+                and moved_request.search(variable.get("value") or "")
+            ):
                 yield "a probe that Istio has rewritten"
         handlers = {name: mapping(container, name) for name in PROBES}
         handlers |= {name: mapping(mapping(container, "lifecycle"), name) for name in ("postStart", "preStop")}
         for name, handler in handlers.items():
             request = mapping(handler, "httpGet")
             command = " ".join(map(str, sequence(mapping(handler, "exec"), "command")))
-            if probes.uses_gateway_port(request, container, spec) or (
-                address.search(command) and "Bearer" not in command
-            ):
+            if spec.has_managed_token:
+                command = "" if "Bearer" in command else command
+            else:  # The kubelet connects to the pod's address.
+                command, request = _LOCAL_HOST.sub("", command), request or mapping(handler, "tcpSocket")
+            if address.search(command) or probes.uses_gateway_port(request, container, spec):
                 yield f"{name} of {container.get('name')}"

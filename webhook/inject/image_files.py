@@ -14,7 +14,7 @@ from webhook.inject import files, init_containers
 from webhook.inject.annotations.context import EngineSettings
 from webhook.inject.annotations.options import Options
 from webhook.inject.annotations.variables import MAX_STRING_BYTES, escape_references
-from webhook.inject.filesystem import WRITABLE_PATHS, Identity, is_within
+from webhook.inject.filesystem import WRITABLE_PATHS, Identity
 from webhook.inject.scripts import Script
 from webhook.inject.shell import Shell
 from webhook.inject.target import Target
@@ -65,11 +65,11 @@ class Copy(NamedTuple):
 
 def shell_for_copy(options: Options, shell: Shell, identity: Identity, storage: Storage) -> str:
     """Return the path of the init container's shell, or "" if the pod needs no copy, or cannot make one."""
-    if not (shell.path and (identity.is_hardened or options.files_secret)):
+    if not (
+        (identity.is_hardened or options.files_secret) and init_containers.can_run(shell.path, storage.user_mounts)
+    ):
         return ""
-    # The init container lacks the user's volumes, and gets their paths as one word.
-    if any(is_within(path, folder) for folder in storage.user_mounts for path in (shell.path, "/hab/pkgs")):
-        return ""
+    # The init container gets the paths of the user's volumes as one word.
     if sum(len(path.encode()) + 1 for path in storage.user_mounts) >= MAX_STRING_BYTES // 2:
         return ""
     return shell.path

@@ -10,16 +10,16 @@ from typing import Any
 from webhook.common.names.keys import PREFIX
 from webhook.common.names.rings import Ring
 from webhook.common.objects.raw import mapping
-from webhook.inject import lifecycle, membership
+from webhook.inject import files, lifecycle, membership
 from webhook.inject.annotations.binds import BINDS_VARIABLE
 from webhook.inject.annotations.container import DISCOVERY_BY_FLAG, ContainerSettings
 from webhook.inject.annotations.context import InjectionContext
 from webhook.inject.annotations.demands import NOT_IN_POD, Action, Demand, Violation, quote_option_value
+from webhook.inject.annotations.flags import UNPROBED_FLAGS
 from webhook.inject.annotations.options import BY_NAME
 from webhook.inject.annotations.problems import ProblemCollector
-from webhook.inject.annotations.spec import SupervisorSpec
+from webhook.inject.annotations.spec import Gateway, SupervisorSpec
 from webhook.inject.annotations.variables import is_unresolved
-from webhook.inject.probes import UNPROBED_FLAGS
 from webhook.inject.shell import Shell
 from webhook.inject.target import Target
 
@@ -48,10 +48,15 @@ def find(
 ) -> Iterator[IndirectValue]:
     """Yield the values that take effect although no annotation, default, or flag of their option states them."""
     pod_spec, options, command = mapping(pod, "spec"), spec.options, spec.command
-    if options.shutdown_timeout is None and shell.path and lifecycle.gets_script(target, pod_spec, options):
-        field = "terminationGracePeriodSeconds"
+    if shell.path and (grace := lifecycle.requested_timeout(target, pod_spec, options)):
         advice = f"set {PREFIX}shutdown-timeout"
-        yield IndirectValue("shutdown-timeout", pod_spec[field], f"spec.{field}", "the grace period", advice)
+        yield IndirectValue("shutdown-timeout", grace, "spec.terminationGracePeriodSeconds", "the grace period", advice)
+    if spec.gateway is Gateway.OWN_TOKEN and options.gateway_auth == "managed":
+        yield IndirectValue("gateway-auth", "none", PREFIX + "gateway-auth", "the pod's own token")
+    has_file = options.config_secret or options.config_map
+    if has_file and options.config_update == "rollout" and not files.copies_once(spec, shell, own.mounts):
+        advice = f"set {PREFIX}config-update: rollout if the image has one"
+        yield IndirectValue("config-update", "live", f"{own.field}.command", "a command without a shell", advice)
     for flag in sorted(command.flags.keys() & UNPROBED_FLAGS):
         yield IndirectValue("probes", (), own.args_field, flag)
     for flag in sorted(command.wrapper_flags.intersection(DISCOVERY_BY_FLAG).difference(command.flags)):

@@ -1,10 +1,11 @@
 """Build and add the injected init containers. They use the application's image, which the node needs anyway."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from webhook.common.objects.raw import sequence
 from webhook.inject.annotations.problems import ProblemCollector
+from webhook.inject.filesystem import is_within
 from webhook.inject.patch import Patch, covers
 from webhook.inject.target import Target
 
@@ -36,6 +37,11 @@ def build(name: str, target: Fields, command: list[str], security: Fields, mount
     }
     # Resources that differ from the target's could change the pod's QoS class, or violate a LimitRange.
     return container | {field: target[field] for field in INHERITED_FIELDS if target.get(field)}
+
+
+def can_run(shell: str, own_mounts: Iterable[str]) -> bool:
+    """Return whether an init container has the target's shell and packages. It lacks the user's volumes."""
+    return bool(shell) and not any(is_within(path, folder) for folder in own_mounts for path in (shell, "/hab/pkgs"))
 
 
 def is_injected_mount(mount: Fields) -> bool:

@@ -18,7 +18,7 @@ from typing import Any
 from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.keys import AWAITED_MEMBERS, LAUNCH_SCRIPT
 from webhook.common.objects.raw import annotations_of, mapping, sequence, string
-from webhook.inject import config_script, lifecycle, ring_wait, saved_state, volume_owner
+from webhook.inject import config_script, ring_wait, saved_state, volume_owner
 from webhook.inject.annotations.config_from_env import CONFIG_FROM_ENV, LAUNCHER_VARIABLE, build_template
 from webhook.inject.annotations.consistency import config_variable
 from webhook.inject.annotations.problems import ProblemCollector
@@ -62,18 +62,13 @@ def prepare(
     is_replicated = Declaration.of(options).is_replicated
     on_volume = saved_state.must_discard(options, pod_spec, storage)
     would_resume = is_replicated and on_volume
-    waits = options.wait_for_ring == "true" and ring_wait.can_wait(
-        spec, pod_spec, shell, storage, _obstacle(container, has_shell=bool(shell.path)), collector
-    )
-    owner_step = volume_owner.step(pod, container, spec, storage)
-    path = shell.path if shell.is_known or copy.container or waits or owner_step else ""
-    if not path and would_resume and lifecycle.gets_script(target, pod_spec, options):
-        path = shell.path  # A leader's data counts for more than the risk that this hook's shell is missing.
-    if obstacle := _obstacle(container, has_shell=bool(path)):
+    path, obstacle = shell.path, _obstacle(container, has_shell=bool(shell.path))
+    waits = spec.waits_for_ring and ring_wait.can_wait(spec, pod_spec, storage, obstacle, collector)
+    if obstacle:
         if would_resume:
             collector.advise(PodWarning.LEADER_RESUMES, cure=obstacle)
         return {}
-    steps = [owner_step, copy.launch_step]
+    steps = [volume_owner.step(pod, container, spec, storage), copy.launch_step]
     files: list[Fields] = [
         {"path": "launch", "fieldRef": {"fieldPath": f"metadata.annotations['{LAUNCH_SCRIPT}']"}, "mode": 0o555}
     ]
@@ -110,11 +105,10 @@ def prepare(
     return {LAUNCH_SCRIPT: script}
 
 
-def obstacle_in(pod: Fields, container: Fields, hook: ScriptFacts) -> str:
+def obstacle_in(pod: Fields, container: Fields) -> str:
     """Return how to change an injected member of a leader group so that it gets the whole script, or "" if it would."""
     pod_spec, has_script = mapping(pod, "spec"), bool(string(annotations_of(pod), LAUNCH_SCRIPT))
-    takes_risk = bool(hook.stop_seconds) and saved_state.is_on_volume(container, pod_spec)
-    if obstacle := _obstacle(container, has_shell=has_script or takes_risk or find_shell(container).is_known):
+    if obstacle := _obstacle(container, has_shell=has_script or bool(find_shell(container).path)):
         return obstacle
     return "" if saved_state.has_own_shared_memory(container, pod_spec) else _OWN_SHARED_MEMORY
 

@@ -1,14 +1,12 @@
 """Add a `preStop` hook that keeps the service running until its pod has left all Services.
 
 Kubernetes stops a container and removes its endpoints at the same time, so clients still reach it for a moment. The
-hook is the kubelet's own `sleep` action, which needs nothing from the image and is on by default since Kubernetes 1.30.
+hook sleeps for that moment. After the sleep, a pod of a leader group waits if it is still handing over. The hook then
+stops the service, which the launcher would kill after 8 seconds (`shutdown.py`).
 
-A webhook that was built with older Kubernetes types drops that action, and the API server refuses the empty hook. Such
-a webhook may be called again after our last call, so the hook then becomes a command. If the image has no shell, the
-command fails, and the container stops at once.
-
-Two kinds of pods get a script instead (`shutdown.py`). After the sleep, a pod of a leader group waits if it is still
-handing over, and a pod that asks for time to stop then stops its service.
+Without a shell, the hook is only the kubelet's own `sleep` action, which is on by default since Kubernetes 1.30. A
+webhook that was built with older Kubernetes types drops that action, and the API server refuses the empty hook. Such
+a webhook may be called again after our last call, so the hook then becomes a command.
 """
 
 import re
@@ -20,6 +18,8 @@ from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.keys import PREFIX
 from webhook.common.objects.raw import mapping, sequence
 from webhook.inject import known_scripts, probes, shutdown
+from webhook.inject.annotations.context import Rules
+from webhook.inject.annotations.flags import UNPROBED_FLAGS
 from webhook.inject.annotations.options import Options
 from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.annotations.spec import SupervisorSpec
@@ -58,6 +58,7 @@ def write(
     pod_spec: Mapping[str, Any],
     spec: SupervisorSpec,
     shell: Shell,
+    rules: Rules,
     collector: ProblemCollector,
     *,
     as_command: bool,
@@ -75,8 +76,8 @@ def write(
     seconds = min(requested, available)
     if seconds < requested and options.pre_stop_sleep is not None:
         collector.warn(PodWarning.PRE_STOP_SLEEP_CUT, seconds=seconds, grace=requested + _SHUTDOWN_SECONDS)
-    stops_service = _needs_script(target, options, grace, shell, collector)
-    can_wait = seconds >= default == LEADER_SLEEP_SECONDS and (stops_service or shell.is_known)
+    stops_service = _needs_script(target, options, grace, shell, collector) and not _keeps_limit(options, grace, rules)
+    can_wait = seconds >= default == LEADER_SLEEP_SECONDS and bool(shell.path)
     wait, timeout = min(available - seconds, MAX_HANDOVER_SECONDS), 0
     steps = handover = _handover_step(target, spec, wait) if can_wait else ""
     if stops_service:
@@ -101,7 +102,7 @@ def write(
 
 def _handover_step(target: Target, spec: SupervisorSpec, seconds: int) -> str:
     """Return the commands that wait for a handover, or "" if the controller cannot request that."""
-    if target.native_sidecar or not spec.in_ring or not spec.command.flags.keys().isdisjoint(probes.UNPROBED_FLAGS):
+    if target.native_sidecar or not spec.in_ring or not spec.command.flags.keys().isdisjoint(UNPROBED_FLAGS):
         return ""
     # An open gateway ignores the header, and the token may come from `envFrom`.
     wget = probes.wget_command(spec, "/butterfly", has_token=True, output="-")
@@ -113,10 +114,11 @@ def grace_for(timeout: int, sleep: int) -> int:
     return sleep + 1 + timeout
 
 
-def gets_script(target: Target, pod_spec: Mapping[str, Any], options: Options) -> bool:
-    """Return whether a container gets the script that stops its service, provided that it may have a shell."""
-    has_own_hook = "preStop" in mapping(target.container, "lifecycle")
-    return _asks_for_time(options, _grace_seconds(pod_spec)) and not (has_own_hook or target.native_sidecar)
+def requested_timeout(target: Target, pod_spec: Mapping[str, Any], options: Options) -> int | None:
+    """Return the timeout that a container with a shell has requested by raising its grace period, if it has."""
+    has_own_hook, grace = "preStop" in mapping(target.container, "lifecycle"), _grace_seconds(pod_spec)
+    is_raised = options.shutdown_timeout is None and grace > DEFAULT_GRACE_SECONDS
+    return grace if is_raised and not (has_own_hook or target.native_sidecar) else None
 
 
 def _grace_seconds(pod_spec: Mapping[str, Any]) -> int:
@@ -124,13 +126,15 @@ def _grace_seconds(pod_spec: Mapping[str, Any]) -> int:
     return DEFAULT_GRACE_SECONDS if grace is None else grace
 
 
-def _asks_for_time(options: Options, grace: int) -> bool:
-    return grace > DEFAULT_GRACE_SECONDS or (grace > 0 and options.shutdown_timeout is not None)
+def _keeps_limit(options: Options, grace: int, rules: Rules) -> bool:
+    """Return whether a rule forbids the default timeout. A default never makes a pod fail, so the pod then has none."""
+    is_default = options.shutdown_timeout is None and grace <= DEFAULT_GRACE_SECONDS
+    return is_default and rules.forbids("shutdown-timeout", grace)
 
 
 def _needs_script(target: Target, options: Options, grace: int, shell: Shell, collector: ProblemCollector) -> bool:
-    """Return whether the pod gets the script that stops the service. Warn if it asks for that in vain."""
-    if not _asks_for_time(options, grace):
+    """Return whether the pod can have the script that stops the service. Warn if it asks for that in vain."""
+    if not grace:
         return False
     if target.native_sidecar:
         # The kubelet runs its hook while the other containers still need the service (kubernetes/kubernetes,
@@ -138,7 +142,7 @@ def _needs_script(target: Target, options: Options, grace: int, shell: Shell, co
         if _has_long_timeout(options):
             _advise_on_stop_time(collector, "a native sidecar has no more; use an ordinary container")
         return False
-    if not shell.path:
+    if not shell.path and (grace > DEFAULT_GRACE_SECONDS or options.shutdown_timeout is not None):
         _advise_on_stop_time(collector, "the image may have no shell; add a preStop hook that stops it")
     return bool(shell.path)
 
@@ -164,7 +168,7 @@ def _check_own_hook(target: Target, options: Options, grace: int, shell: Shell, 
     command, sleep = _command_of(hook), sleep_seconds(hook)
     can_run_script = not target.native_sidecar and bool(shell.path)
     # A grace period that only makes room for the hook's sleep asks for nothing.
-    has_spare_time = grace > max(DEFAULT_GRACE_SECONDS, sleep + _SHUTDOWN_SECONDS)
+    has_spare_time = grace > sleep + _SHUTDOWN_SECONDS
     would_get_more = can_run_script and has_spare_time and (options.shutdown_timeout or grace) > STOP_SECONDS
     if "hab svc" in command or not (would_get_more or _has_long_timeout(options)):
         return

@@ -18,6 +18,9 @@ _REQUESTS = (
 )
 """The labels and annotations that request a proxy. A pod template has only these, because the proxy is added later."""
 
+PROXY_PORTS = (4140, 4143, 4190, 4191, 15000, 15001, 15004, 15006, 15008, 15020, 15021, 15053, 15090)
+"""The proxies of Linkerd (`proxy.ports` in its chart) and of Istio ("Ports used by Istio") listen on these."""
+
 ISTIO_PROBES = "ISTIO_KUBE_APP_PROBERS"
 """Istio moves probes into this variable of its proxy, as compact JSON (pkg/kube/inject/app_probe.go)."""
 

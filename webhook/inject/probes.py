@@ -9,7 +9,7 @@ of the user's that would kill a waiting pod.
 """
 
 import re
-from collections.abc import Collection, Mapping
+from collections.abc import Mapping
 from ipaddress import ip_address
 from typing import Any, NamedTuple
 
@@ -18,22 +18,19 @@ from webhook.common.objects.raw import mapping, sequence
 from webhook.common.text import quote_value
 from webhook.inject import gateway_scripts, startup
 from webhook.inject.annotations.context import POD
+from webhook.inject.annotations.flags import UNPROBED_FLAGS
 from webhook.inject.annotations.problems import ProblemCollector
-from webhook.inject.annotations.spec import SupervisorSpec
+from webhook.inject.annotations.spec import GATEWAY_TOKEN_VARIABLE, Gateway, SupervisorSpec
 from webhook.inject.earlier import EarlierChoices
 from webhook.inject.patch import Patch, covers
 from webhook.inject.pod_data import may_have_data
 from webhook.inject.script_facts import NO_SCRIPT, ScriptFacts
-from webhook.inject.shell import DEFAULT_PATH, Shell
+from webhook.inject.shell import FOR_PROBE, Shell
 from webhook.inject.startup import PROBE_TIMEOUT_SECONDS
 from webhook.inject.target import Target
 
 Fields = Mapping[str, Any]
 
-GATEWAY_TOKEN_VARIABLE = "HAB_SUP_GATEWAY_AUTH_TOKEN"  # noqa: S105 -- the name of a variable
-
-UNPROBED_FLAGS = {"--http-disable": "turns off the gateway", "--ca-certs": "requires client certificates"}
-"""The flags with which no probe can query the gateway, and why."""
 
 _VARIABLE = re.compile(r"\$\(([A-Za-z_]\w*)\)", re.ASCII)
 _HOST = re.compile(rf"(?:[\w.:\[\]-]|{_VARIABLE.pattern})+", re.ASCII)
@@ -48,23 +45,10 @@ _TIMING: Mapping[str, dict[str, Any]] = {
     "liveness": {"periodSeconds": 10, "timeoutSeconds": PROBE_TIMEOUT_SECONDS, "failureThreshold": 3},
 }
 
-_TOKEN_TIMING: Mapping[str, dict[str, Any]] = {
-    **_TIMING,
-    "readiness": _TIMING["readiness"] | {"timeoutSeconds": gateway_scripts.WATCH_TIMEOUT_SECONDS},
-    # `tcpSocket` would be cheaper than a rare command, but it passes for a hung Supervisor.
-    "liveness": _TIMING["liveness"] | {"periodSeconds": 30, "failureThreshold": 2},
-}
-"""The timing of probes that send the token. Starting a command costs far more than an HTTP request."""
 
 DATA_LIVENESS_SECONDS = 300
 """The liveness probe of a pod with data fails only after this time. A pod without CPU time looks like one that hangs,
 and a restart loses what was only in memory. A failover may wait for it (`rings/core/liveness.py`)."""
-
-_LOCAL_READINESS = {"periodSeconds": 3, "timeoutSeconds": PROBE_TIMEOUT_SECONDS, "failureThreshold": 3}
-"""The timing of the readiness command for an open gateway that the kubelet cannot reach.
-
-A pod with `restart-delay` keeps the faster timing, because its crash must be noticed well within that delay.
-"""
 
 
 class Probe(NamedTuple):
@@ -90,20 +74,15 @@ def plan(
     collector: ProblemCollector,
     *,
     pod: Fields,
-    env: Collection[str],
     shell: Shell,
     earlier: EarlierChoices,
 ) -> tuple[dict[str, Probe], Shell]:
-    """Return the requested probes that the container lacks, by the name of their field, and the shell given these.
-
-    `env` has the names of the container's own variables.
-    """
+    """Return the requested probes that the container lacks, by the name of their field, and the shell given these."""
     names, container = spec.options.probes, target.container
     for flag, effect in UNPROBED_FLAGS.items():
         if names and flag in spec.command.flags:
             collector.warn(PodWarning.NO_PROBES, flag=flag, effect=effect)
             return {}, shell
-    has_token = bool(spec.options.gateway_auth_secret) or GATEWAY_TOKEN_VARIABLE in env
     names_port = spec.sources.get("ready_port") == POD and spec.options.ready_port not in ("auto", "none")
     has_own_startup = container.get("startupProbe") is not None and "startupProbe" not in earlier.probes
     if names_port and ("startup" not in names or has_own_startup):
@@ -120,11 +99,12 @@ def plan(
             elif name == "startup" and liveness and spec.options.ready_port == "auto" and not target.native_sidecar:
                 (action, timing), is_protected = startup.from_liveness_probe(liveness), True
             else:
-                action, timing = _gateway_probe(name, shell, spec, earlier, has_token=has_token)
+                shell = shell if shell.path or not needs_command(spec) else FOR_PROBE
+                action, timing = _gateway_probe(name, shell, spec, earlier)
             if name == "liveness" and may_have_data(pod, container, spec):
                 timing = _for_data(timing)
-            planned[field], shell = Probe(action, timing, facts), shell.confirmed_by(action)
-        elif failure := _describe_failure(present, container, spec, has_token=has_token):
+            planned[field] = Probe(action, timing, facts)
+        elif failure := _describe_failure(present, container, spec):
             collector.warn(PodWarning.OWN_PROBE_FAILS, probe=field, failure=failure)
         elif name != "readiness" and _may_wait_for_peers(spec) and _http_path(present) == _health_path(spec):
             what = "kills a pod that waits for a leader or for binds: use the path /"
@@ -160,7 +140,7 @@ def _may_wait_for_peers(spec: SupervisorSpec) -> bool:
     """Return whether the service may wait for other pods before it starts. Its health is 500 until then."""
     options = spec.options
     waits_for_binds = bool(options.bind) and options.binding_mode != "relaxed"
-    return options.topology == "leader" or waits_for_binds or options.wait_for_ring == "true"
+    return options.topology == "leader" or waits_for_binds or spec.waits_for_ring
 
 
 def _http_path(probe: Any) -> Any:
@@ -178,7 +158,7 @@ def uses_gateway_port(request: Fields, container: Fields, spec: SupervisorSpec) 
     return port == "hab-http" or next(numbers, port) == spec.options.http_port
 
 
-def _describe_failure(probe: Any, container: Fields, spec: SupervisorSpec, *, has_token: bool) -> str:
+def _describe_failure(probe: Any, container: Fields, spec: SupervisorSpec) -> str:
     """Return why the user's own probe fails on the gateway, or "" if it works or does not use the gateway."""
     http = mapping(probe, "httpGet") if isinstance(probe, dict) else {}
     port, path = http.get("port"), str(http.get("path") or "")
@@ -192,7 +172,7 @@ def _describe_failure(probe: Any, container: Fields, spec: SupervisorSpec, *, ha
     scheme, expected = http.get("scheme") or "HTTP", _scheme(spec).upper()
     if scheme != expected:
         return f"uses {quote_value(scheme)}, but the gateway uses {expected}"
-    if has_token and "authorization" not in {
+    if spec.gateway.has_token and "authorization" not in {
         str(header.get("name")).lower() for header in sequence(http, "httpHeaders")
     }:
         return "does not send the gateway's token, so it gets 401"
@@ -205,25 +185,25 @@ def _health_path(spec: SupervisorSpec) -> str:
     return f"/services/{spec.group_path}/health"
 
 
-def _gateway_probe(
-    name: str, shell: Shell, spec: SupervisorSpec, earlier: EarlierChoices, *, has_token: bool
-) -> tuple[dict[str, Any], dict[str, Any]]:
-    """Return the action and the timing of a probe that queries the gateway.
+def needs_command(spec: SupervisorSpec) -> bool:
+    """Return whether the kubelet cannot reach the gateway, or would have to know its token."""
+    return spec.gateway.has_token or _gateway_address(spec)[1]
 
-    The action is a command if the kubelet cannot reach the gateway, or must not know its token.
-    """
-    route, has_token = _health_path(spec) if name == "readiness" else "/", has_token or spec.has_managed_token
-    if not has_token and not _gateway_address(spec)[1]:
-        request = {"path": route, "port": spec.options.http_port, "scheme": _scheme(spec).upper()}
-        return {"httpGet": request}, _TIMING[name]
-    path = (spec.has_managed_token and shell.path) or DEFAULT_PATH
-    is_local_readiness = name == "readiness" and not spec.options.restart_delay
-    timing = _TOKEN_TIMING[name] if has_token else _LOCAL_READINESS if is_local_readiness else _TIMING[name]
+
+def _gateway_probe(
+    name: str, shell: Shell, spec: SupervisorSpec, earlier: EarlierChoices
+) -> tuple[dict[str, Any], dict[str, Any]]:
+    """Return the action and the timing of a probe that queries the gateway."""
+    route, timing = _health_path(spec) if name == "readiness" else "/", _TIMING[name]
+    if not needs_command(spec):
+        return {"httpGet": {"path": route, "port": spec.options.http_port, "scheme": _scheme(spec).upper()}}, timing
+    if name == "readiness":
+        timing = timing | {"timeoutSeconds": gateway_scripts.WATCH_TIMEOUT_SECONDS}
     timeout = earlier.edited_timeouts.get(f"{name}Probe", timing["timeoutSeconds"])
-    wget = wget_command(spec, route, has_token=has_token)
-    watches = name == "readiness" and has_token and timeout >= gateway_scripts.WATCH_TIMEOUT_SECONDS
+    wget = wget_command(spec, route, has_token=spec.gateway.has_token)
+    watches = name == "readiness" and timeout >= gateway_scripts.WATCH_TIMEOUT_SECONDS
     script = gateway_scripts.watch(wget) if watches else gateway_scripts.query_once(wget, timeout)
-    return {"exec": {"command": [path, "-c", script]}}, timing
+    return {"exec": {"command": [shell.path, "-c", script]}}, timing
 
 
 def wget_command(spec: SupervisorSpec, route: str, *, has_token: bool, output: str = "/dev/null") -> str:
@@ -242,7 +222,7 @@ def _gateway_address(spec: SupervisorSpec) -> tuple[str, bool]:
     """Return the address at which the container itself reaches the gateway, and whether only the container can."""
     listen_host = spec.http_host
     if not listen_host:
-        return "127.0.0.1", False
+        return "127.0.0.1", spec.gateway is Gateway.LOOPBACK
     if "$(" in listen_host:
         # In a shell, $(NAME) would run a command, and the kubelet does not replace it in probes.
         host = (

@@ -4,6 +4,7 @@ It has no influence on which pods are injected, because copies of live pods have
 does a second injection (`reinject.py`).
 """
 
+import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from itertools import zip_longest
@@ -56,7 +57,7 @@ class InjectionRecord:
     """The commit of the webhook, or "" if it is unknown."""
 
     ignores_gateway_default: bool = False
-    """Whether a default would have closed the gateway. A team may not be able to read the policy that has it."""
+    """Whether version 0.11.0 has ignored a default that closes the gateway. Later versions refuse such a pod."""
 
     scripts: Mapping[str, Any] = field(default_factory=dict)
     """What the injected scripts do. `known_scripts.py` validates an entry when it needs one."""
@@ -75,8 +76,6 @@ class InjectionRecord:
             fields["ports"] = self.ports
         if self.commit:
             fields["commit"] = self.commit
-        if self.ignores_gateway_default:
-            fields["ignoresGatewayDefault"] = True
         if self.scripts:
             fields["scripts"] = self.scripts
         return orjson.dumps(fields).decode()
@@ -146,3 +145,9 @@ def is_port(value: Any) -> TypeGuard[int]:
 
 def _is_list_of(kind: type[Any], value: Any) -> bool:
     return isinstance(value, list) and all(isinstance(item, kind) for item in value)
+
+
+def has_old_defaults(version: str) -> bool:
+    """Return whether a version of the webhook is known to be one from before 0.12.0, which has changed the defaults."""
+    match = re.match(r"([0-9]{1,9})\.([0-9]{1,9})", version)
+    return match is not None and tuple(map(int, match.groups())) < (0, 12)

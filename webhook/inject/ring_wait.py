@@ -8,12 +8,14 @@ from collections.abc import Mapping
 from typing import Any
 
 from webhook.common.findings.pod_warnings import PodWarning
+from webhook.common.names.rings import Ring
+from webhook.common.objects import applied_groups
 from webhook.inject import filesystem, probes
-from webhook.inject.annotations.context import POD
+from webhook.inject.annotations.context import POD, InjectionContext
+from webhook.inject.annotations.flags import UNPROBED_FLAGS
 from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.annotations.spec import SupervisorSpec
 from webhook.inject.scripts import Script
-from webhook.inject.shell import Shell
 from webhook.inject.volumes import Storage
 
 WAIT_SECONDS = 30
@@ -26,10 +28,20 @@ _SPECS = "/hab/sup/default/specs"
 _REQUEST_SECONDS = 5
 
 
+def has_applied_values(spec: SupervisorSpec, context: InjectionContext, *, has_waited: bool) -> bool:
+    """Return whether a pod waits although nothing sets the option. One that exists is judged as it was injected."""
+    if "wait_for_ring" in spec.sources or not (has_waited if context.pod_exists else context.applied_groups):
+        return False
+    if context.rules.forbids("wait-for-ring", "true"):
+        return False
+    ring = Ring.from_label(spec.options.ring, context.namespace)
+    entry = applied_groups.entry(str(ring), f"{spec.service}.{spec.options.group}")
+    return spec.in_ring and (context.pod_exists or entry in context.applied_groups)
+
+
 def can_wait(
     spec: SupervisorSpec,
     pod_spec: Mapping[str, Any],
-    shell: Shell,
     storage: Storage,
     launch_obstacle: str,
     collector: ProblemCollector,
@@ -41,9 +53,7 @@ def can_wait(
             collector.advise(PodWarning.CANNOT_WAIT_FOR_RING, obstacle=reason)
         return False
     obstacle = launch_obstacle or _obstacle(spec, pod_spec, storage)
-    if not (obstacle or is_own_choice or shell.is_known) and spec.options.ready_port == "none":
-        obstacle = "the image may have no shell; if it has one, set the annotation on the pod"
-    if obstacle:
+    if obstacle and not spec.has_applied_values:
         collector.advise(PodWarning.CANNOT_WAIT_FOR_RING, obstacle=obstacle)
     return not obstacle
 
@@ -61,7 +71,7 @@ def _why_needless(spec: SupervisorSpec) -> str:
 def _obstacle(spec: SupervisorSpec, pod_spec: Mapping[str, Any], storage: Storage) -> str:
     if not spec.in_ring:
         return "the controller does not know an external ring; use a ConfigMap"
-    for flag, effect in probes.UNPROBED_FLAGS.items():
+    for flag, effect in UNPROBED_FLAGS.items():
         if flag in spec.command.flags:
             return f"{flag} {effect}; remove that flag"
     volume = filesystem.writable_volume(_SPECS, pod_spec, storage)

@@ -1,24 +1,17 @@
 """Decide whether the image has a shell. The webhook cannot look into an image, so it goes by what the pod says.
 
-| the shell is | if | scripts that use it |
-|---|---|---|
-| known | the pod would not start or become Ready without it | all |
-| assumed | the container keeps its image's entrypoint | those that the pod can turn off: probes and the preStop hook |
-| missing | otherwise | none |
-
-A hardened pod gets all scripts with an assumed shell, too, because each exporter links /bin/sh
-(testbed/supervisor.md#images).
+A container has a shell if it keeps its image's entrypoint, because each exporter links /bin/sh
+(testbed/supervisor.md#images). It also has one if it would not work without one. A pod with a shell gets every script
+that it needs, and any other pod gets none.
 """
 
 from collections.abc import Mapping, Sequence
-from enum import Enum
 from itertools import pairwise
 from typing import Any, NamedTuple
 
-from webhook.common.names.keys import HOOKS_FOLDER, PREFIX
+from webhook.common.names.keys import PREFIX
 from webhook.common.objects.raw import mapping, sequence
-from webhook.inject import files
-from webhook.inject.annotations.options import Options
+from webhook.inject.annotations.spec import SupervisorSpec
 from webhook.inject.annotations.wrapper import ENTRYPOINT, required_shell
 from webhook.inject.signs import keeps_entrypoint
 from webhook.inject.uninject import PROBES
@@ -29,61 +22,50 @@ SHOW_SHELL = f"in an exported image, set command: [{ENTRYPOINT}], and move the r
 Fields = Mapping[str, Any]
 
 
-class Evidence(Enum):
-    """What a pod shows of its image's shell, with the sentence that `explain` prints."""
-
-    COMMAND = "known, because the container's command needs it"
-    PROBE = "known, because a probe needs it"
-    CONFIG_FROM_ENV = f"known, because {PREFIX}config-from-env needs it"
-    COPIER = f"known, because the init container {files.COPIER} needs it"
-    HOOKS = f"known, because the hooks in {HOOKS_FOLDER} need it"
-    ENTRYPOINT = "assumed, because the container keeps its image's entrypoint, and exported images have it"
-    NONE = f"the container's own command needs none, so the pod gets no optional script; {SHOW_SHELL}"
-
-
 class Shell(NamedTuple):
-    """The shell of an image. `path` is "" if there may be none."""
+    """The shell of an image, and the reason that `explain` prints. `path` is "" if there may be none."""
 
     path: str
-    evidence: Evidence
-
-    @property
-    def is_known(self) -> bool:
-        return self.evidence not in (Evidence.ENTRYPOINT, Evidence.NONE)
-
-    def confirmed_by(self, probe: Fields) -> Shell:
-        """Return the decision for a container that has this probe, too."""
-        if "exec" not in probe or self.is_known:
-            return self
-        if not (path := _shell_of_probe(sequence(mapping(probe, "exec"), "command"))):
-            return self
-        return Shell(path if path.startswith("/") else DEFAULT_PATH, Evidence.PROBE)
+    reason: str
 
     def __str__(self) -> str:
-        return f"{self.path or 'none'}: {self.evidence.value}"
+        return f"{self.path or 'none'}: {self.reason}"
 
 
-def find_shell(container: Fields, options: Options | None = None) -> Shell:
-    """Return the shell of a container. The container of an injected pod needs no `options`."""
+FROM_ENTRYPOINT = Shell(DEFAULT_PATH, "the container keeps its image's entrypoint, and exported images have it")
+FOR_PROBE = Shell(DEFAULT_PATH, "a probe needs it")
+_NO_SHELL = Shell("", f"the container's own command needs none, so the pod gets no script; {SHOW_SHELL}")
+
+
+def find_shell(container: Fields, spec: SupervisorSpec | None = None) -> Shell:
+    """Return the shell of a container. The container of an injected pod needs no `spec`."""
     command = sequence(container, "command")
-    if path := required_shell(command):
-        return Shell(path, Evidence.COMMAND)
-    if command and ENTRYPOINT in sequence(container, "args"):  # The command continues in the args.
-        return Shell(DEFAULT_PATH, Evidence.COMMAND)
-    if options and options.config_from_env:
-        return Shell(DEFAULT_PATH, Evidence.CONFIG_FROM_ENV)
-    if options and files.needs_copier(options):
-        return Shell(DEFAULT_PATH, Evidence.COPIER)
-    shell = Shell(DEFAULT_PATH, Evidence.ENTRYPOINT) if keeps_entrypoint(container) else Shell("", Evidence.NONE)
+    continues_in_args = command and ENTRYPOINT in sequence(container, "args")
+    if path := required_shell(command) or (DEFAULT_PATH if continues_in_args else None):
+        return Shell(path, "the container's command needs it")
     for name in PROBES:
-        if probe := mapping(container, name):
-            shell = shell.confirmed_by(probe)
-    if shell.evidence is Evidence.ENTRYPOINT and f"--config-from={HOOKS_FOLDER}" in sequence(container, "args"):
-        return Shell(DEFAULT_PATH, Evidence.HOOKS)
-    return shell
+        if name in container and (path := _shell_of(sequence(mapping(mapping(container, name), "exec"), "command"))):
+            return FOR_PROBE._replace(path=path) if path.startswith("/") else FOR_PROBE
+    if keeps_entrypoint(container):
+        return FROM_ENTRYPOINT
+    if spec and (setting := _setting_that_needs_shell(spec)):
+        return Shell(DEFAULT_PATH, f"{setting} needs it")
+    return _NO_SHELL
 
 
-def _shell_of_probe(command: Sequence[str]) -> str | None:
+def _setting_that_needs_shell(spec: SupervisorSpec) -> str:
+    """Return the setting that works only with a shell, or "". A built-in default says nothing about an image."""
+    options = spec.options
+    has_file = bool(options.config_secret or options.config_map)
+    needs = {
+        "config-from-env": options.config_from_env,
+        "files-secret": options.files_secret,
+        "config-update": has_file and options.config_update == "rollout" and "config_update" in spec.sources,
+    }
+    return next((PREFIX + name for name, is_needed in needs.items() if is_needed), "")
+
+
+def _shell_of(command: Sequence[str]) -> str | None:
     """Return the shell that a probe runs, also behind a program that another webhook has put before it."""
     programs = (*command[:1], *(word for word, following in pairwise(command) if following == "-c"))
     return next(filter(None, (required_shell([program]) for program in programs)), None)

@@ -10,7 +10,7 @@ It runs in the image's shell, because a `tcpSocket` probe cannot give up on an o
 make Ready depend on the controller.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from webhook.common.findings.apply_warnings import ApplyWarning
@@ -22,11 +22,11 @@ from webhook.inject.annotations.context import POD
 from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.annotations.spec import SupervisorSpec, listen_port
 from webhook.inject.earlier import EarlierChoices
-from webhook.inject.mesh import has_proxy
+from webhook.inject.mesh import PROXY_PORTS, has_proxy
 from webhook.inject.script_facts import NO_SCRIPT, ScriptFacts
 from webhook.inject.scripts import Script
-from webhook.inject.shell import DEFAULT_PATH, Shell
-from webhook.inject.target import Target
+from webhook.inject.shell import Shell
+from webhook.inject.target import SIDECARS, Target
 from webhook.inject.uninject import split_probe
 
 PROBE_TIMEOUT_SECONDS = 5
@@ -42,12 +42,14 @@ MIN_UPTIME_SECONDS = 1
 """A process that exits sooner has not started successfully, whether or not it has opened its ports."""
 
 OPTIONAL_PORT_SECONDS = 30
-"""A process that has run for this long passes without its ports: one may be optional, or open only on the leader."""
+"""A process that has run for this long passes without its declared ports, because one may be optional."""
 
 _TICKS_PER_SECOND = 100
 """The unit of a process's start time in /proc/PID/stat (USER_HZ; see proc_pid_stat(5), field 22)."""
 
 _CHECK_PROCESS = Script("startup.sh")
+_FIND_LISTENERS = Script("startup-listeners.sh")
+_CHECK_ANY_PORT = Script("startup-any-port.sh")
 _GIVE_UP = Script("startup-give-up.sh")
 _CHECK_PORTS = Script("startup-ports.sh")
 
@@ -73,7 +75,7 @@ def plan(
         return None
     if ready_port != "auto":
         port = _named_port(target, spec, collector)
-        return _port_check(pod, shell, spec.service, port, collector, earlier) if port else None
+        return _port_check(pod, shell, spec.service, port, collector) if port else None
     has_own_readiness = container.get("readinessProbe") is not None and not _had_script(earlier)
     if has_own_readiness or "readiness" not in spec.options.probes:
         return None  # the user decides what Ready means
@@ -84,7 +86,25 @@ def plan(
         if ports:
             collector.warn(PodWarning.PORT_NOT_AWAITED)
         return None
-    return _script_check(shell.path, spec.service, ports, required=False)
+    any_port = _any_port_step(pod, target, spec, ports) if ports and spec.options.topology != "leader" else ""
+    text = script(spec.service, ports, any_port=any_port)
+    return Check({"exec": {"command": [shell.path, "-c", text]}}, ScriptFacts(checks_process=True, ports=tuple(ports)))
+
+
+def _any_port_step(pod: Mapping[str, Any], target: Target, spec: SupervisorSpec, declared: Sequence[int]) -> str:
+    """Return the commands that require a port which other pods can reach. They ignore what other webhooks add later."""
+    neighbors = (other.get("name") for other in sequence(mapping(pod, "spec"), "containers"))
+    return _CHECK_ANY_PORT.render(
+        supervisor=_pattern(_supervisor_ports(spec)),
+        proxy=_pattern(port for port in PROXY_PORTS if port not in declared),
+        declared=_pattern(declared),
+        forwarded="1" if any(name != target.name and name not in SIDECARS for name in neighbors) else "",
+    )
+
+
+def _pattern(ports: Iterable[int]) -> str:
+    """Return a pattern for the sockets with these ports in /proc/net. Without any port, it matches none."""
+    return "|".join(f"*:{port:04X}" for port in dict.fromkeys(ports)) or "none"
 
 
 def from_liveness_probe(probe: Mapping[str, Any]) -> tuple[dict[str, Any], dict[str, Any]]:
@@ -108,42 +128,31 @@ def _had_script(earlier: EarlierChoices) -> bool:
     return "readinessProbe" in earlier.probes or (facts.checks_process and not facts.requires_ports)
 
 
-def _port_check(
-    pod: Mapping[str, Any],
-    shell: Shell,
-    service: str,
-    port: int,
-    collector: ProblemCollector,
-    earlier: EarlierChoices,
-) -> Check:
+def _port_check(pod: Mapping[str, Any], shell: Shell, service: str, port: int, collector: ProblemCollector) -> Check:
     """Return a check that requires a port.
 
-    The proxy of a mesh accepts every connection, so the script replaces `tcpSocket` there. Users name a port because
-    their image has no shell, so the script needs one that is known.
+    The proxy of a mesh accepts every connection, so the script replaces `tcpSocket` there.
     """
     if has_proxy(pod):
-        if shell.is_known or earlier.startup_script.requires_ports:
-            return _script_check(shell.path or DEFAULT_PATH, service, [port], required=True)
+        if shell.path:
+            action = {"exec": {"command": [shell.path, "-c", script(service, [port], required=True)]}}
+            return Check(action, ScriptFacts(checks_process=True, ports=(port,), requires_ports=True))
         collector.advise(ApplyWarning.READY_PORT_BEHIND_PROXY)
     return Check({"tcpSocket": {"port": port}})
 
 
-def _script_check(shell: str, service: str, ports: Sequence[int], *, required: bool) -> Check:
-    action = {"exec": {"command": [shell, "-c", script(service, ports, required=required)]}}
-    return Check(action, ScriptFacts(checks_process=True, ports=tuple(ports), requires_ports=required))
-
-
-def script(service: str, ports: Sequence[int], *, required: bool = False) -> str:
+def script(service: str, ports: Sequence[int], *, required: bool = False, any_port: str = "") -> str:
     """Return a shell script that succeeds once the service's process has started and listens on all of these ports.
 
-    Unless the ports are `required`, it also succeeds after OPTIONAL_PORT_SECONDS.
+    Unless the ports are `required`, it also succeeds after OPTIONAL_PORT_SECONDS, if `any_port` has passed.
     """
     text = _CHECK_PROCESS.render(service=service, min_ticks=MIN_UPTIME_SECONDS * _TICKS_PER_SECOND)
-    if ports:
-        if not required:
-            text += _GIVE_UP.render(max_ticks=OPTIONAL_PORT_SECONDS * _TICKS_PER_SECOND)
-        text += _CHECK_PORTS.render(ports=" ".join(map(str, ports)))
-    return text
+    if not ports:
+        return text
+    text += _FIND_LISTENERS.render() + any_port
+    if not required:
+        text += _GIVE_UP.render(max_ticks=OPTIONAL_PORT_SECONDS * _TICKS_PER_SECOND)
+    return text + _CHECK_PORTS.render(ports=" ".join(map(str, ports)))
 
 
 def required_port(probe: Mapping[str, Any], facts: ScriptFacts) -> int | None:
@@ -156,14 +165,18 @@ def required_port(probe: Mapping[str, Any], facts: ScriptFacts) -> int | None:
 
 def service_ports(container: Mapping[str, Any], spec: SupervisorSpec) -> list[int]:
     """Return the TCP ports that the container declares, except for those of the Supervisor."""
-    options = spec.options
-    supervisor_ports = (listen_port(options), options.gossip_port, options.http_port, options.ctl_port)
+    supervisor_ports = _supervisor_ports(spec)
     numbers: dict[int, None] = {}
     for port in _tcp_ports(container):
         number = port.get("containerPort")
         if type(number) is int and number not in supervisor_ports:
             numbers[number] = None
     return list(numbers)
+
+
+def _supervisor_ports(spec: SupervisorSpec) -> tuple[int, ...]:
+    options = spec.options
+    return listen_port(options), options.gossip_port, options.http_port, options.ctl_port
 
 
 def _tcp_ports(container: Mapping[str, Any]) -> list[Mapping[str, Any]]:

@@ -34,7 +34,8 @@ def step(pod: Fields, container: Fields, spec: SupervisorSpec, storage: Storage)
 
 def _keeps_files_private(pod: Fields, container: Fields, spec: SupervisorSpec, storage: Storage) -> bool:
     """Return whether the pod has the marker that asks to undo fsGroup, and nothing in it needs the group's access."""
-    if annotations_of(pod)[RECOMMENDED] != PRIVATE_FILES and not _has_first_marker(pod, spec, storage):
+    has_first_marker = first_marker(spec) in storage.user_mounts.values() and not is_from_terraform(pod)
+    if annotations_of(pod)[RECOMMENDED] != PRIVATE_FILES and not has_first_marker:
         return False
     name = {**storage.mounts, **storage.user_mounts}[data_folder(spec.service)].get("name")
     others = [mount for each in containers_of(pod) if each is not container for mount in sequence(each, "volumeMounts")]
@@ -42,17 +43,19 @@ def _keeps_files_private(pod: Fields, container: Fields, spec: SupervisorSpec, s
     return not has_own_group and all(mount.get("name") != name for mount in others)
 
 
-def _has_first_marker(pod: Fields, spec: SupervisorSpec, storage: Storage) -> bool:
-    """Return whether the pod has the mount that `new` of 0.11.0 has printed for private files.
+def first_marker(spec: SupervisorSpec) -> Fields:
+    """Return the mount that `new` of 0.11.0 has printed for private files."""
+    return {"name": spec.options.data_volume, "mountPath": data_folder(spec.service), "mountPropagation": "None"}
+
+
+def is_from_terraform(pod: Fields) -> bool:
+    """Return whether each mount of a pod looks like that marker.
 
     Terraform gives every mount that `mountPropagation`. It also gives every pod two fields that neither `new` nor the
     API server sets (hashicorp/terraform-provider-kubernetes 3.6.0: `expandContainerVolumeMounts` in
     kubernetes/structures_container.go, and `expandPodSpec` in kubernetes/structures_pod.go).
     """
-    folder, pod_spec = data_folder(spec.service), mapping(pod, "spec")
-    marker = {"name": spec.options.data_volume, "mountPath": folder, "mountPropagation": "None"}
-    is_from_terraform = all(pod_spec.get(name) is not None for name in _ALWAYS_FROM_TERRAFORM)
-    return storage.user_mounts.get(folder) == marker and not is_from_terraform
+    return all(mapping(pod, "spec").get(name) is not None for name in _ALWAYS_FROM_TERRAFORM)
 
 
 def _folders(pod: Fields, container: Fields, service: str, storage: Storage) -> list[str]:

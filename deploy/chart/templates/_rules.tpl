@@ -68,7 +68,7 @@ The comment above each rule becomes its reason in docs/reference/permissions.md.
   resources: [secrets]
   resourceNames: [habitat-webhook-ring-keys]
   verbs: [get]
-# The list of rings without a key, for the webhook.
+# The lists of rings without a key and of groups with applied values, for the webhook.
 - apiGroups: [""]
   resources: [configmaps]
   resourceNames: [{{ include "habitat-webhook.fullname" . }}-keyless-rings]
@@ -161,7 +161,7 @@ stolen token could read all.
 {{- end }}
 
 {{- define "habitat-webhook.serveOwnRules" }}
-# The list of rings without a key, which the controller writes.
+# The lists of rings without a key and of groups with applied values, which the controller writes.
 - apiGroups: [""]
   resources: [configmaps]
   resourceNames: [{{ include "habitat-webhook.fullname" . }}-keyless-rings]

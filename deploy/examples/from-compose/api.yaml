@@ -22,7 +22,6 @@ spec:
         habitat.sh/ready-port: http
         # Was HAB_API. A change takes effect in the next rollout.
         habitat.sh/config-map: api-config
-        habitat.sh/config-update: rollout
     spec:
       containers:
         - name: api

@@ -24,7 +24,6 @@ spec:
         habitat.sh/bind: api:service/api
         # Was HAB_WEB. A change takes effect in the next rollout.
         habitat.sh/config-map: web-config
-        habitat.sh/config-update: rollout
     spec:
       containers:
         - name: web

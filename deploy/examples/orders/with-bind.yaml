@@ -19,7 +19,6 @@ spec:
         habitat.sh/service: orders
         # This Service leads to the leader, so a failover changes no address.
         habitat.sh/bind: database:service/postgresql15-leader
-        habitat.sh/gateway-auth: managed
         # Readiness does not query the database, so the pods stay in their
         # Service during a failover.
         habitat.sh/ready-port: http

@@ -19,7 +19,6 @@ spec:
         habitat.sh/service: orders
         # Without a bind, the application need not join the database's ring.
         habitat.sh/ring: orders
-        habitat.sh/gateway-auth: managed
         # Readiness does not query the database, so the pods stay in their
         # Service during a failover.
         habitat.sh/ready-port: http

@@ -10,8 +10,6 @@ rules:
     description: Defaults for all pods. A pod or its namespace can override them.
     defaults:
       license: accept-no-persist
-      gateway-auth: managed
-      config-update: rollout
       channel: stable
       log-format: json
       health-check-interval: 30

@@ -39,5 +39,6 @@ def startup_passes(probe: Mapping[str, Any] | None, supervisor: Supervisor) -> b
     if not facts.checks_process:
         repeats_liveness = probe.get("failureThreshold") == startup.TIMING["failureThreshold"]
         return service.listens if repeats_liveness else supervisor.responds
-    waits_for_ports = bool(facts.ports) and not service.listens and service.uptime < startup.OPTIONAL_PORT_SECONDS
+    gives_up = service.uptime >= startup.OPTIONAL_PORT_SECONDS and "reachable" not in probe["exec"]["command"][-1]
+    waits_for_ports = bool(facts.ports) and not service.listens and not gives_up
     return service.uptime >= startup.MIN_UPTIME_SECONDS and not waits_for_ports

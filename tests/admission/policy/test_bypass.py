@@ -28,7 +28,7 @@ def with_env(*entries: dict[str, Any], **values: str) -> Pod:
 
 def wrapped(command: list[str], *args: str) -> Pod:
     variables = [variable("RUN", "run"), variable("CHANNEL", "unstable")]
-    return a_pod(with_redis(entrypoint="custom"), command=command, args=list(args), env=variables)
+    return a_pod(with_redis(entrypoint="custom", gateway_auth="none"), command=command, args=list(args), env=variables)
 
 
 def script(text: str) -> Pod:

@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from testbed.samples.pods import a_pod, with_redis
+from testbed.samples.pods import a_pod, left_open, with_redis
 from testbed.supervisor.startup import Image, Ready, World, predict_verdict
 from testbed.supervisor.startup.expansion import environment
 from tests.admission.policy.helpers import inject_with_rule, problems
@@ -30,7 +30,7 @@ PREFIXED = {"envFrom": [{"prefix": "APP_", "configMapRef": {"name": "common"}}]}
 )
 def test_variable_of_env_from_does_not_bypass_a_rule(rule: str, hidden: list[str]) -> None:
     """An entry of env overrides envFrom, and these variables count as unset when they are empty."""
-    pod = a_pod(**FROM)
+    pod = left_open(a_pod(**FROM))
     outcome = inject_with_rule(rule, pod)
     assert outcome.reason is Reason.INJECTED, problems(outcome)
     [container] = apply(pod, outcome.operations)["spec"]["containers"]
@@ -42,7 +42,7 @@ def test_variable_of_env_from_does_not_bypass_a_rule(rule: str, hidden: list[str
 def test_kubelet_and_supervisor_take_a_hidden_variable_as_not_set() -> None:
     """This uses the model in testbed/supervisor."""
     rule = "deny: {builder-url: ['*'], gateway-auth-secret: ['*'], builder-auth-secret: ['*'], config: ['*']}"
-    pod = a_pod(**FROM)
+    pod = left_open(a_pod(**FROM))
     after = apply(pod, inject_with_rule(rule, pod).operations)
     common = {"HAB_BLDR_URL": "https://b", "HAB_SUP_GATEWAY_AUTH_TOKEN": "t", "HAB_REDIS": "port = ", "OWN": "1"}
     world = World(config_maps={"common": common})

@@ -100,7 +100,9 @@ def ways(name) -> Iterator[tuple[str, dict]]:
         command["command"] += [] if command["args"][:1] == ["run"] else ["run"]
         yield (
             f"custom entrypoint, {way}",
-            a_pod(own | {"entrypoint": "custom", "package": "core/redis"}, **fields | command),
+            a_pod(
+                {"gateway-auth": "none"} | own | {"entrypoint": "custom", "package": "core/redis"}, **fields | command
+            ),
         )
         yield f"own Supervisor, {way}", a_pod(own, **fields | command)
     for words in flags_for(name, text):

@@ -39,6 +39,7 @@ ANNOTATIONS = {
     "habitat.sh/topologie": "leader",
     "habitat.sh/bind": "a:b.d",
     "habitat.sh/data-volume": NAME,
+    "habitat.sh/gateway-auth": "none",
 }
 HEALTH = f"/services/{NAME}/default/health"
 WARNING_FIELDS: dict[str, dict[str, Any]] = {
@@ -71,9 +72,9 @@ def pod_with_warnings(name: str) -> dict[str, Any]:
 
 
 @pytest.mark.parametrize("path", ["/mutate", "/validate"])
-@pytest.mark.parametrize("name", [*WARNING_FIELDS, "injected before"])
+@pytest.mark.parametrize("name", [*WARNING_FIELDS, "injected before", "refused"])
 def test_forged_review_causes_no_long_line_or_control_character(name: str, path: str) -> None:
-    log, result = io.BytesIO(), pod_with_warnings(name)
+    log, result = io.BytesIO(), pod({"habitat.sh/service": "-"}) if name == "refused" else pod_with_warnings(name)
     client = create_app(Reviewer(ContextBuilder(EngineSettings()), ServeMetrics(), Log("info", log))).test_client()
     if path == "/validate":
         result = {

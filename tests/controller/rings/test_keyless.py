@@ -11,11 +11,16 @@ from testbed.controlplane.client import wait_for
 from testbed.rings.model.pods import keyed_pod
 from webhook.common.kube.errors import ApiError
 from webhook.common.names.rings import Ring
-from webhook.common.objects import keyless
+from webhook.common.objects import applied_groups, keyless
 from webhook.common.runtime.log import Log
 from webhook.controller.core.keyless import KeylessRings
+from webhook.controller.healing.feature import Healing
+from webhook.controller.metrics import ControllerMetrics
 from webhook.rings.core import service
 from webhook.rings.core.keys import runs_without_key
+from webhook.rings.newcomers.applied import AppliedSummary
+from webhook.rings.reporting.health import RingHealth
+from webhook.rings.reporting.health_json import to_text
 
 RING = Ring("infra", "shared")
 NO_KEY: dict[str, Any] = {"key_secret": "", "key_present": False}
@@ -51,7 +56,9 @@ def test_runs_without_key_only_if_new_pods_could_not_join(case: str) -> None:
 
 def test_list_always_fits_into_a_config_map() -> None:
     rings = [f"{'r' * 50}.{number:063d}" for number in range(keyless.MAX_RINGS + 1)]
-    assert len(str(keyless.data(rings))) < 1024 * 1024
+    groups = [applied_groups.entry(ring, group) for ring in rings for group in ("a.b", "c.d", "e.f", "g.h", "i.j")]
+    assert len(groups) > applied_groups.MAX_GROUPS
+    assert sum(map(len, (keyless.data(rings) | applied_groups.data(groups)).values())) < 1024 * 1024
 
 
 @pytest.mark.parametrize("errors", [[], [ApiError(404, "NotFound", "no"), ApiError(500, "", "no")]])
@@ -80,3 +87,20 @@ def test_list_is_written_when_leadership_begins_and_when_it_changes(errors: list
         thread.join()
     assert api.patch.call_args.args[0] == "/api/v1/namespaces/home/configmaps/keyless"
     assert (b"upgrade the installation" in output.getvalue()) == bool(errors)
+
+
+def test_new_controller_lists_the_groups_with_applied_values_before_its_first_round() -> None:
+    health = RingHealth(3, applied=(AppliedSummary("web.default", True, 0),))
+    stored = service.with_annotation(service.desired_service(RING), service.RING_STATE, to_text(health))
+    core, api = Mock(), Mock()
+    core.keyless = KeylessRings(api, "home", "keyless", check=60, allowed=lambda: True, log=Log("info", io.BytesIO()))
+    core.reconciler.services.configure_mock(rings=lambda: [RING], cached=lambda _: stored)
+    Healing(core, Mock(), ControllerMetrics()).on_lease_moved(is_active=True)
+    thread = threading.Thread(target=core.keyless.run)
+    thread.start()
+    try:
+        written = wait_for("the list", lambda: api.patch.call_args).args[1]
+    finally:
+        core.keyless.stop()
+        thread.join()
+    assert applied_groups.read(written) == {applied_groups.entry("shared.infra", "web.default")}

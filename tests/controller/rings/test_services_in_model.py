@@ -125,8 +125,9 @@ def test_release_that_crashes_after_it_listens_stops_a_rollout_with_min_ready_se
         assert not Group(seed, elects_leader=False, min_ready_seconds=10).roll_out(Package(exits_after=4)), seed
 
 
-def test_service_whose_port_never_opens_becomes_ready() -> None:
-    assert Group(0, Package(listens_after=None), elects_leader=False).is_available()
+def test_release_that_never_listens_stops_a_rollout() -> None:
+    group = Group(0, elects_leader=False)
+    assert (group.roll_out(Package(listens_after=None)), group.failed) == (False, 0)
 
 
 PLANNED = [Group.roll_out, Group.drain, Group.delete_leader, Group.switch_over]

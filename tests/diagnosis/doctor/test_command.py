@@ -184,7 +184,7 @@ def test_doctor_counts_only_top_level_workloads(api: FakeApiServer) -> None:
 def test_doctor_exits_with_0_after_a_note(api: FakeApiServer) -> None:
     api["v1/pods"] = [stored(pod_from_old_version())]
     result = api.run("doctor")
-    assert "web-0: injected by version 0.1.0; the webhook is version " in result.stdout
+    assert "web-0: injected by version 1.1.0; the webhook is version " in result.stdout
     assert (result.exit_code, result.stdout.splitlines()[-1]) == (0, "1 pod, 0 workloads: 1 note")
 
 

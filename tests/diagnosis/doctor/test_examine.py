@@ -35,9 +35,12 @@ def _known_commit(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def pod_from_old_version(*, commit: str = "", **annotations: str) -> dict[str, Any]:
-    """Return a pod that version 0.1.0 injected, which has neither today's startup probe nor a preStop hook."""
+    """Return a pod of the first format, which has neither today's startup probe nor a preStop hook.
+
+    It names a version with today's defaults, because test_changed_defaults.py has the pods of earlier ones.
+    """
     pod: dict[str, Any] = load("injected/d3daaa0.json")
-    record = json.loads(pod["metadata"]["annotations"][INJECTED]) | {"commit": commit}
+    record = json.loads(pod["metadata"]["annotations"][INJECTED]) | {"commit": commit, "version": "1.1.0"}
     pod["metadata"]["annotations"] |= {INJECTED: json.dumps(record), **annotations}
     return pod
 
@@ -45,17 +48,17 @@ def pod_from_old_version(*, commit: str = "", **annotations: str) -> dict[str, A
 CHANGED = {"habitat.sh/group": "green"}
 CASES = {
     "injected identically": (
-        patched(pod_from_old_version(), InjectionContext("shop", settings=EngineSettings(version="0.1.0"))),
+        patched(pod_from_old_version(), InjectionContext("shop", settings=EngineSettings(version="1.1.0"))),
         True,
-        "0.2.0",
+        "1.2.0",
         [],
     ),
-    "injected differently": (pod_from_old_version(), True, "0.2.0", ["OtherVersion"]),
-    "injected differently, by the webhook that runs": (pod_from_old_version(), True, "0.1.0", []),
-    "other settings": (pod_from_old_version(**CHANGED), True, "0.2.0", ["Stale"]),
-    "the webhook differs from this program": (pod_from_old_version(**CHANGED), False, "0.2.0", []),
-    "no test pod": (pod_from_old_version(**CHANGED), None, "0.2.0", []),
-    "no test pod, injected by this build": (pod_from_old_version(commit=OURS, **CHANGED), None, "0.2.0", ["Stale"]),
+    "injected differently": (pod_from_old_version(), True, "1.2.0", ["OtherVersion"]),
+    "injected differently, by the webhook that runs": (pod_from_old_version(), True, "1.1.0", []),
+    "other settings": (pod_from_old_version(**CHANGED), True, "1.2.0", ["Stale"]),
+    "the webhook differs from this program": (pod_from_old_version(**CHANGED), False, "1.2.0", []),
+    "no test pod": (pod_from_old_version(**CHANGED), None, "1.2.0", []),
+    "no test pod, injected by this build": (pod_from_old_version(commit=OURS, **CHANGED), None, "1.2.0", ["Stale"]),
 }
 
 
@@ -91,7 +94,7 @@ def test_hardened_pod_of_0_6_is_named_and_not_restarted_if_it_may_bypass_its_cla
     examiner = Examiner([], DEFAULT_INSTALLATION, {"shop": SHOP}, dry_run, injects_like_webhook=is_upgraded)
     examiner.examine_pod(pod)
     examiner.examine_pod(patched(pod, InjectionContext("shop")))
-    [finding] = examiner.findings
+    [finding] = (finding for finding in examiner.findings if finding.kind.code != "NextPodDiffers")
     assert (finding.kind.code, finding.pods) == ("RestartErasesFiles", ("shop/web-0",))
     assert ("#save-the-data" in finding.advice) is is_held
     assert ["#save-the-data" in target.obstacle for target in examiner.restart_targets.values()] == [
@@ -109,7 +112,8 @@ def test_policy_is_tried_on_live_pods_whatever_their_owner(api_version):
     pod["metadata"]["labels"]["controller-revision-hash"] = "old"
     owner = {"apiVersion": api_version, "kind": "StatefulSet", "name": "web", "controller": True}
     pod["metadata"]["ownerReferences"] = [owner]
-    examiner = Examiner(shipped_entries(), installation, {"shop": SHOP}, None, injects_like_webhook=False)
+    dry_run = SimpleNamespace(webhook_version="0.12.0", restart_obstacle="")
+    examiner = Examiner(shipped_entries(), installation, {"shop": SHOP}, dry_run, injects_like_webhook=False)
     examiner.examine_pod(pod)
     assert [(finding.kind.code, finding.subject) for finding in examiner.findings] == [
         ("PolicyWouldRefuse", "StatefulSet/web")

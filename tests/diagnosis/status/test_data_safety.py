@@ -46,12 +46,14 @@ def notes(options=None, *, spec=CLAIM, record=IN_SYNC, summary=FENCED, count=3, 
     return {finding.kind.code: f"{finding.message}. {finding.advice}" for finding in found}
 
 
+OWN_COMMAND = {"ready_port": "80", "entrypoint": "custom", "gateway_auth": "none"}
+NO_SHELL = {"command": ["hab", "sup", "run", "core/redis"]}
 HAZARDS = {
     "no volume": ({"data_volume": None}, {"spec": {}}, "NoDataVolume", "move-data-to-a-volume"),
     "a single Redis without one": (STANDALONE, {"spec": {}}, "NoDataVolume", "redis.default"),
     "nor an etcd": (STANDALONE | {"service": "etcd", "package": "core/etcd"}, {"spec": {}}, "NoDataVolume", "etcd"),
     "only snapshots": ({}, {"summary": SNAPSHOTS}, "NoAppendOnlyFile", "that setting alone erases it"),
-    "no known shell": ({"ready_port": "80"}, {}, "NoRestartScript", "set command: [/init.sh]"),
+    "no known shell": (OWN_COMMAND, NO_SHELL, "NoRestartScript", "set command: [/init.sh]"),
     "shared /dev/shm": ({}, {"spec": CLAIM | {"hostIPC": True}}, "NoRestartScript", "medium: Memory at /dev/shm"),
     "a guess": ({"checks_replication": None}, COMMAND, "ReplicationNotDeclared", "only assumed"),
     "passive followers": (
@@ -184,6 +186,5 @@ def test_rollout_is_advised_without_a_backup_only_if_it_keeps_the_data(monkeypat
     "options", [{"leader_appointment": "none"}, {"peer": "10.0.0.9"}, {"checks_replication": None}]
 )
 def test_advice_for_a_rollout_that_can_lose_data_begins_with_a_backup(options):
-    old_script = {"ready_port": "80", "restart_delay": None}
-    found = notes(OWN_PACKAGE | old_script | options)
+    found = notes(OWN_PACKAGE | OWN_COMMAND | {"restart_delay": None} | options, **NO_SHELL)
     assert ["Back up the data" in found[code] for code in ("NoRestartScript", "UnsafeFailover")] == [True, True]

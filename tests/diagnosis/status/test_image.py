@@ -18,7 +18,7 @@ SHELL, NO_SHELL = {"command": ["/init.sh"]}, {"command": ["hab", "sup", "run", "
 
 
 def advice_for(container, message=""):
-    pod = patched(a_pod(with_redis(ready_port="80", entrypoint="custom"), **container))
+    pod = patched(a_pod(with_redis(ready_port="80", entrypoint="custom", gateway_auth="none"), **container))
     status = {"name": image_files.CONTAINER, "state": {"terminated": {"message": message}}}
     pod["status"] = {"initContainerStatuses": [status]}
     return read_image_advice(pod, pod["spec"]["containers"][0], record.read(pod["metadata"]["annotations"]))

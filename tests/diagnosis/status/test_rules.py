@@ -172,7 +172,7 @@ def test_report_finds_wrong_labels() -> None:
 
 
 def test_report_notes_different_generations_of_the_same_configuration_only() -> None:
-    a, b = couple(config_map="web", generation="aaaa")
+    a, b = couple(config_map="web", config_update="live", generation="aaaa")
     result = report(a, with_fields(b, config_generation="bbbb"))
     assert [(f.kind, f.message) for f in result.all_findings] == [
         (RingCode.ROLLOUT, "2 versions of the ConfigMap web (aaaa: a, bbbb: b)")
@@ -326,15 +326,12 @@ def test_wrong_lists_are_no_finding_in_a_ring_that_is_whole() -> None:
     assert_findings(report_with_health(RingHealth(3), pod("a"), B, pod("c")))
 
 
-@pytest.mark.parametrize("waits", [True, False])
-def test_applied_values_are_a_note_that_names_the_annotation_for_pods_without_it(waits: bool) -> None:
+def test_applied_values_are_a_note() -> None:
     others = (AppliedSummary(f"{'x' * 60}.{n}", True, 0) for n in range(30))
     text = to_text(RingHealth(members=2, applied=(AppliedSummary(A.service_group, True, 2), *others)))
-    pods = [with_fields(member, waits_for_ring=waits) for member in COUPLE]
-    [note] = report(*pods, services=[with_ring_state(service.desired_service(RING), text)]).all_findings
+    [note] = report(*COUPLE, services=[with_ring_state(service.desired_service(RING), text)]).all_findings
     assert (note.kind.code, note.kind.severity) == ("StoredOnlyInRing", Severity.NOTE)
     assert "values from hab config apply and 2 files from hab file upload" in note.message
-    assert ("wait-for-ring" in note.advice) is not waits
 
 
 @pytest.mark.parametrize(
@@ -348,7 +345,7 @@ def test_report_names_the_pods_that_may_lack_applied_values(reported, named) -> 
     findings = report(*pods, services=[with_ring_state(service.desired_service(RING), to_text(health))]).all_findings
     notes = [finding for finding in findings if finding.kind.code == "MayLackAppliedValues"]
     assert [name for note in notes for name in note.pods] == [f"{RING.namespace}/{name}" for name in named]
-    assert sum("wait-for-ring" in finding.advice for finding in findings) == 1
+    assert sum("wait-for-ring" in finding.advice for finding in findings) == bool(named)
 
     waiting = [with_fields(member, waits_for_ring=True) for member in pods]
     for members, state in (waiting, health), (pods, RingHealth(members=5)):  # These are the two cures.

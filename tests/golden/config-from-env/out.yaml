@@ -69,7 +69,7 @@ spec:
           for launcher in /hab/pkgs/*/*-launcher/*/*/bin/*-launch; do :; done
           [ -e "$launcher" ] || launcher=hab
           exec "$launcher" "$@"
-        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"9e2e1d507911ed25","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_WEB","HAB_LAUNCH_BINARY","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers","habitat-launch-script"],"volumeMounts":["/habitat","/habitat-launch-script"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"annotations":["habitat.sh/launch-script"]},"created":["args","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1429714507,953502341,1675332324],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2630291305,1563110872],"startupProbe":[986938903,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[3846790771,4261358659],"volumeMounts":[550353942,4259250637],"labels":[1052860110,1199329878,1052860110,2511422538],"annotations":[469063494]},"scripts":{"1900127754":{"fillsConfig":true},"1317893303":{"checksProcess":true}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"9e2e1d507911ed25","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_WEB","HAB_LAUNCH_BINARY","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers","habitat-launch-script"],"volumeMounts":["/habitat","/habitat-launch-script"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"annotations":["habitat.sh/launch-script"]},"created":["args","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1429714507,953502341,1675332324,1828310547,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3646070791,821479608],"startupProbe":[986938903,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[2203268978],"volumes":[3846790771,4261358659],"volumeMounts":[550353942,4259250637],"labels":[1052860110,1199329878,1052860110,2511422538],"annotations":[469063494]},"scripts":{"1900127754":{"fillsConfig":true},"1317893303":{"checksProcess":true},"3254215990":{"sleepSeconds":2,"stopSeconds":30}}}'
     spec:
       containers:
         - name: web
@@ -110,6 +110,13 @@ spec:
                 secretKeyRef:
                   name: habitat-ring-default-key
                   key: ring-key
+            - name: HAB_SUP_GATEWAY_AUTH_TOKEN
+              valueFrom:
+                secretKeyRef:
+                  name: habitat-ring-default-gateway-token
+                  key: token
+            - name: HAB_SUP_HTTP_THREADS
+              value: $(HAB_SUP_GATEWAY_AUTH_TOKEN)+0
           args:
             - --peer-watch-file=/habitat/peers
             - --sys-ip-address=$(POD_IP)
@@ -124,12 +131,29 @@ spec:
               containerPort: 9631
               protocol: TCP
           readinessProbe:
-            httpGet:
-              path: /services/web/default/health
-              port: 9631
-              scheme: HTTP
+            exec:
+              command:
+                - /bin/sh
+                - "-c"
+                - |
+                  unset http_proxy https_proxy
+                  for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
+                  clock() { read -r now _ </proc/uptime; now=${now%.*}${now#*.}; }
+                  ask() {
+                    wget -q -O /dev/null --header "Authorization: Bearer $HAB_SUP_GATEWAY_AUTH_TOKEN" "http://127.0.0.1:9631/services/web/default/health" &
+                    limit=$((now + 450))
+                    while (sleep $1) || (sleep 1); clock; kill -0 $! 2>/dev/null; do
+                      [ $now -lt $limit ] || { kill -KILL $!; wait; echo 'the Supervisor does not respond'; exit 1; }
+                    done
+                    wait $! || exit 1
+                  }
+                  passed=
+                  { read -r passed </hab/sup/ready; true >/hab/sup/ready; } 2>/dev/null
+                  clock; age=$((now - ${passed:-0})) end=$((now + 3000))
+                  if [ ${age#-} -gt 200 ]; then ask 0.05; else while [ $now -lt $end ]; do ask 0.9; done; fi
+                  { echo $now >/hab/sup/ready; } 2>/dev/null || true
             periodSeconds: 1
-            timeoutSeconds: 5
+            timeoutSeconds: 40
             failureThreshold: 2
           startupProbe:
             exec:
@@ -149,17 +173,76 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 2147483647
           livenessProbe:
-            httpGet:
-              path: /
-              port: 9631
-              scheme: HTTP
+            exec:
+              command:
+                - /bin/sh
+                - "-c"
+                - |
+                  unset http_proxy https_proxy
+                  for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
+                  wget -q -O /dev/null --header "Authorization: Bearer $HAB_SUP_GATEWAY_AUTH_TOKEN" "http://127.0.0.1:9631/" &
+                  request=$!
+                  (
+                    trap 'kill -KILL $!; wait; exit' TERM
+                    sleep 5 &
+                    wait $! && { trap '' PIPE; echo 'the Supervisor does not respond'; kill -KILL $request; }
+                  ) 2>/dev/null &
+                  wait $request
+                  status=$?
+                  { kill $!; wait; } 2>/dev/null
+                  exit $status
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 3
           lifecycle:
             preStop:
-              sleep:
-                seconds: 2
+              exec:
+                command:
+                  - /bin/sh
+                  - "-c"
+                  - |
+                    sleep 2
+                    exec >/dev/null 2>&1
+                    read -r launcher </hab/launcher/PID
+                    clock() { read -r now _ </proc/uptime; now=${now%.*}${now#*.}; }
+                    wait_while() {
+                      clock; end=$((now + $1 * 100)); shift
+                      while "$@" && clock && [ $now -lt $end ]; do sleep 0.1 || sleep 1; done
+                    }
+                    scan() {
+                      services= hooks=
+                      for file in /proc/[0-9]*/stat; do
+                        read -r stat <$file && pid=${stat%% *} && set -- ${stat##*) } || continue
+                        case $2:$stat in
+                          "$launcher":*'(hab-sup)'*) supervisor=$pid ;;
+                          "$launcher":*) [ $3 = $pid ] && [ $4 != $pid ] && services="$services -$pid" ;;
+                          "$supervisor":*) [ ${20} -ge $began ] && hooks="$hooks $pid" ;;
+                        esac
+                      done
+                    }
+                    any() { for each; do kill -0 $each && return; done; false; }
+                    restore() { for kept in *.spec.kept; do mv $kept ${kept%.kept}; done; }
+                    cd /hab/sup/default/specs || exit 0
+                    clock; began=$now supervisor= stuck=
+                    scan; before=$services
+                    for spec in *.spec; do
+                      if [ $spec != web.spec ] && cp -p $spec $spec.kept; then { sleep 27; restore; } & fi
+                      [ -e $spec ] && hab svc unload any/${spec%.spec} --remote-sup 127.0.0.1:9632 --shutdown-timeout 30 &&
+                        wait_while 10 [ -e $spec ]
+                      [ -e $spec ] && stuck=1
+                    done
+                    scan
+                    for group in ${stuck:+$services}; do
+                      name=web signal=TERM
+                      for file in /hab/svc/*/PID; do pid=; read -r pid <$file; [ "-$pid" = $group ] && name=${file#/hab/svc/}; done
+                      for file in /hab/pkgs/*/"${name%/PID}"/*/*/SHUTDOWN_SIGNAL; do read -r signal <$file; done
+                      kill -$signal $group
+                    done
+                    wait_while 30 any $before $services
+                    scan
+                    for hook in $hooks; do wait_while 30 [ -e /proc/$hook ]; done
+                    restore
+                    { wait_while 10 true; kill -KILL $supervisor; } &
           volumeMounts:
             - name: habitat-peers
               mountPath: /habitat

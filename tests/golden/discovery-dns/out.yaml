@@ -22,7 +22,7 @@ spec:
         habitat.sh/license: accept-no-persist
         habitat.sh/discovery: dns
         habitat.sh/ring: cache
-        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"07a9a6e6a83c614d","added":{"args":["--peer=habitat-ring-cache.shop.svc.cluster.local","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"labels":["habitat.sh/joins","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,1638006880,3595513432,2225209023,1614207191],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2630291305,1563110872],"startupProbe":[986938903,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"labels":[1304545457,1199329878,1052860110,2511422538]},"scripts":{"1317893303":{"checksProcess":true}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"07a9a6e6a83c614d","added":{"args":["--peer=habitat-ring-cache.shop.svc.cluster.local","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"labels":["habitat.sh/joins","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,1638006880,3595513432,2225209023,1614207191,2263875456,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3646070791,821479608],"startupProbe":[986938903,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[2203268978],"labels":[1304545457,1199329878,1052860110,2511422538]},"scripts":{"1317893303":{"checksProcess":true},"3254215990":{"sleepSeconds":2,"stopSeconds":30}}}'
     spec:
       containers:
         - name: web
@@ -58,6 +58,13 @@ spec:
                 secretKeyRef:
                   name: habitat-ring-cache-key
                   key: ring-key
+            - name: HAB_SUP_GATEWAY_AUTH_TOKEN
+              valueFrom:
+                secretKeyRef:
+                  name: habitat-ring-cache-gateway-token
+                  key: token
+            - name: HAB_SUP_HTTP_THREADS
+              value: $(HAB_SUP_GATEWAY_AUTH_TOKEN)+0
           ports:
             - name: hab-gossip-udp
               containerPort: 9638
@@ -69,12 +76,29 @@ spec:
               containerPort: 9631
               protocol: TCP
           readinessProbe:
-            httpGet:
-              path: /services/web/default/health
-              port: 9631
-              scheme: HTTP
+            exec:
+              command:
+                - /bin/sh
+                - "-c"
+                - |
+                  unset http_proxy https_proxy
+                  for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
+                  clock() { read -r now _ </proc/uptime; now=${now%.*}${now#*.}; }
+                  ask() {
+                    wget -q -O /dev/null --header "Authorization: Bearer $HAB_SUP_GATEWAY_AUTH_TOKEN" "http://127.0.0.1:9631/services/web/default/health" &
+                    limit=$((now + 450))
+                    while (sleep $1) || (sleep 1); clock; kill -0 $! 2>/dev/null; do
+                      [ $now -lt $limit ] || { kill -KILL $!; wait; echo 'the Supervisor does not respond'; exit 1; }
+                    done
+                    wait $! || exit 1
+                  }
+                  passed=
+                  { read -r passed </hab/sup/ready; true >/hab/sup/ready; } 2>/dev/null
+                  clock; age=$((now - ${passed:-0})) end=$((now + 3000))
+                  if [ ${age#-} -gt 200 ]; then ask 0.05; else while [ $now -lt $end ]; do ask 0.9; done; fi
+                  { echo $now >/hab/sup/ready; } 2>/dev/null || true
             periodSeconds: 1
-            timeoutSeconds: 5
+            timeoutSeconds: 40
             failureThreshold: 2
           startupProbe:
             exec:
@@ -94,14 +118,73 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 2147483647
           livenessProbe:
-            httpGet:
-              path: /
-              port: 9631
-              scheme: HTTP
+            exec:
+              command:
+                - /bin/sh
+                - "-c"
+                - |
+                  unset http_proxy https_proxy
+                  for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
+                  wget -q -O /dev/null --header "Authorization: Bearer $HAB_SUP_GATEWAY_AUTH_TOKEN" "http://127.0.0.1:9631/" &
+                  request=$!
+                  (
+                    trap 'kill -KILL $!; wait; exit' TERM
+                    sleep 5 &
+                    wait $! && { trap '' PIPE; echo 'the Supervisor does not respond'; kill -KILL $request; }
+                  ) 2>/dev/null &
+                  wait $request
+                  status=$?
+                  { kill $!; wait; } 2>/dev/null
+                  exit $status
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 3
           lifecycle:
             preStop:
-              sleep:
-                seconds: 2
+              exec:
+                command:
+                  - /bin/sh
+                  - "-c"
+                  - |
+                    sleep 2
+                    exec >/dev/null 2>&1
+                    read -r launcher </hab/launcher/PID
+                    clock() { read -r now _ </proc/uptime; now=${now%.*}${now#*.}; }
+                    wait_while() {
+                      clock; end=$((now + $1 * 100)); shift
+                      while "$@" && clock && [ $now -lt $end ]; do sleep 0.1 || sleep 1; done
+                    }
+                    scan() {
+                      services= hooks=
+                      for file in /proc/[0-9]*/stat; do
+                        read -r stat <$file && pid=${stat%% *} && set -- ${stat##*) } || continue
+                        case $2:$stat in
+                          "$launcher":*'(hab-sup)'*) supervisor=$pid ;;
+                          "$launcher":*) [ $3 = $pid ] && [ $4 != $pid ] && services="$services -$pid" ;;
+                          "$supervisor":*) [ ${20} -ge $began ] && hooks="$hooks $pid" ;;
+                        esac
+                      done
+                    }
+                    any() { for each; do kill -0 $each && return; done; false; }
+                    restore() { for kept in *.spec.kept; do mv $kept ${kept%.kept}; done; }
+                    cd /hab/sup/default/specs || exit 0
+                    clock; began=$now supervisor= stuck=
+                    scan; before=$services
+                    for spec in *.spec; do
+                      if [ $spec != web.spec ] && cp -p $spec $spec.kept; then { sleep 27; restore; } & fi
+                      [ -e $spec ] && hab svc unload any/${spec%.spec} --remote-sup 127.0.0.1:9632 --shutdown-timeout 30 &&
+                        wait_while 10 [ -e $spec ]
+                      [ -e $spec ] && stuck=1
+                    done
+                    scan
+                    for group in ${stuck:+$services}; do
+                      name=web signal=TERM
+                      for file in /hab/svc/*/PID; do pid=; read -r pid <$file; [ "-$pid" = $group ] && name=${file#/hab/svc/}; done
+                      for file in /hab/pkgs/*/"${name%/PID}"/*/*/SHUTDOWN_SIGNAL; do read -r signal <$file; done
+                      kill -$signal $group
+                    done
+                    wait_while 30 any $before $services
+                    scan
+                    for hook in $hooks; do wait_while 30 [ -e /proc/$hook ]; done
+                    restore
+                    { wait_while 10 true; kill -KILL $supervisor; } &

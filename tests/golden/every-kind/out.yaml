@@ -21,7 +21,7 @@ spec:
         habitat.sh/service: postgresql
         habitat.sh/license: accept-no-persist
         habitat.sh/data-volume: data
-        habitat.sh/injected: '{"version":"0.1.0","container":"db","digest":"5905ceaa9ed65e9f","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/hab/svc/postgresql/data","/habitat"],"securityContext":["fsGroup","fsGroupChangePolicy"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","securityContext"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1675332324],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1034650304,1563110872],"startupProbe":[3204170519,4174605796],"livenessProbe":[3784901709,165595581],"lifecycle":[1063273896],"volumes":[3846790771],"volumeMounts":[1526684248,550353942],"securityContext":[841265288,1371960491],"labels":[1052860110,3650986170,1052860110,2511422538]},"scripts":{"878756187":{"checksProcess":true}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"db","digest":"5905ceaa9ed65e9f","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/hab/svc/postgresql/data","/habitat"],"securityContext":["fsGroup","fsGroupChangePolicy"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","securityContext"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1675332324,1828310547,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1717315593,821479608],"startupProbe":[3204170519,4174605796],"livenessProbe":[3996837079,165595581],"lifecycle":[1815302371],"volumes":[3846790771],"volumeMounts":[1526684248,550353942],"securityContext":[841265288,1371960491],"labels":[1052860110,3650986170,1052860110,2511422538]},"scripts":{"878756187":{"checksProcess":true},"2588888826":{"sleepSeconds":2,"stopSeconds":30}}}'
     spec:
       containers:
         - name: db
@@ -57,6 +57,13 @@ spec:
                 secretKeyRef:
                   name: habitat-ring-default-key
                   key: ring-key
+            - name: HAB_SUP_GATEWAY_AUTH_TOKEN
+              valueFrom:
+                secretKeyRef:
+                  name: habitat-ring-default-gateway-token
+                  key: token
+            - name: HAB_SUP_HTTP_THREADS
+              value: $(HAB_SUP_GATEWAY_AUTH_TOKEN)+0
           ports:
             - name: hab-gossip-udp
               containerPort: 9638
@@ -68,12 +75,29 @@ spec:
               containerPort: 9631
               protocol: TCP
           readinessProbe:
-            httpGet:
-              path: /services/postgresql/default/health
-              port: 9631
-              scheme: HTTP
+            exec:
+              command:
+                - /bin/sh
+                - "-c"
+                - |
+                  unset http_proxy https_proxy
+                  for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
+                  clock() { read -r now _ </proc/uptime; now=${now%.*}${now#*.}; }
+                  ask() {
+                    wget -q -O /dev/null --header "Authorization: Bearer $HAB_SUP_GATEWAY_AUTH_TOKEN" "http://127.0.0.1:9631/services/postgresql/default/health" &
+                    limit=$((now + 450))
+                    while (sleep $1) || (sleep 1); clock; kill -0 $! 2>/dev/null; do
+                      [ $now -lt $limit ] || { kill -KILL $!; wait; echo 'the Supervisor does not respond'; exit 1; }
+                    done
+                    wait $! || exit 1
+                  }
+                  passed=
+                  { read -r passed </hab/sup/ready; true >/hab/sup/ready; } 2>/dev/null
+                  clock; age=$((now - ${passed:-0})) end=$((now + 3000))
+                  if [ ${age#-} -gt 200 ]; then ask 0.05; else while [ $now -lt $end ]; do ask 0.9; done; fi
+                  { echo $now >/hab/sup/ready; } 2>/dev/null || true
             periodSeconds: 1
-            timeoutSeconds: 5
+            timeoutSeconds: 40
             failureThreshold: 2
           startupProbe:
             exec:
@@ -93,17 +117,76 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 2147483647
           livenessProbe:
-            httpGet:
-              path: /
-              port: 9631
-              scheme: HTTP
+            exec:
+              command:
+                - /bin/sh
+                - "-c"
+                - |
+                  unset http_proxy https_proxy
+                  for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
+                  wget -q -O /dev/null --header "Authorization: Bearer $HAB_SUP_GATEWAY_AUTH_TOKEN" "http://127.0.0.1:9631/" &
+                  request=$!
+                  (
+                    trap 'kill -KILL $!; wait; exit' TERM
+                    sleep 5 &
+                    wait $! && { trap '' PIPE; echo 'the Supervisor does not respond'; kill -KILL $request; }
+                  ) 2>/dev/null &
+                  wait $request
+                  status=$?
+                  { kill $!; wait; } 2>/dev/null
+                  exit $status
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 30
           lifecycle:
             preStop:
-              sleep:
-                seconds: 2
+              exec:
+                command:
+                  - /bin/sh
+                  - "-c"
+                  - |
+                    sleep 2
+                    exec >/dev/null 2>&1
+                    read -r launcher </hab/launcher/PID
+                    clock() { read -r now _ </proc/uptime; now=${now%.*}${now#*.}; }
+                    wait_while() {
+                      clock; end=$((now + $1 * 100)); shift
+                      while "$@" && clock && [ $now -lt $end ]; do sleep 0.1 || sleep 1; done
+                    }
+                    scan() {
+                      services= hooks=
+                      for file in /proc/[0-9]*/stat; do
+                        read -r stat <$file && pid=${stat%% *} && set -- ${stat##*) } || continue
+                        case $2:$stat in
+                          "$launcher":*'(hab-sup)'*) supervisor=$pid ;;
+                          "$launcher":*) [ $3 = $pid ] && [ $4 != $pid ] && services="$services -$pid" ;;
+                          "$supervisor":*) [ ${20} -ge $began ] && hooks="$hooks $pid" ;;
+                        esac
+                      done
+                    }
+                    any() { for each; do kill -0 $each && return; done; false; }
+                    restore() { for kept in *.spec.kept; do mv $kept ${kept%.kept}; done; }
+                    cd /hab/sup/default/specs || exit 0
+                    clock; began=$now supervisor= stuck=
+                    scan; before=$services
+                    for spec in *.spec; do
+                      if [ $spec != postgresql.spec ] && cp -p $spec $spec.kept; then { sleep 27; restore; } & fi
+                      [ -e $spec ] && hab svc unload any/${spec%.spec} --remote-sup 127.0.0.1:9632 --shutdown-timeout 30 &&
+                        wait_while 10 [ -e $spec ]
+                      [ -e $spec ] && stuck=1
+                    done
+                    scan
+                    for group in ${stuck:+$services}; do
+                      name=postgresql signal=TERM
+                      for file in /hab/svc/*/PID; do pid=; read -r pid <$file; [ "-$pid" = $group ] && name=${file#/hab/svc/}; done
+                      for file in /hab/pkgs/*/"${name%/PID}"/*/*/SHUTDOWN_SIGNAL; do read -r signal <$file; done
+                      kill -$signal $group
+                    done
+                    wait_while 30 any $before $services
+                    scan
+                    for hook in $hooks; do wait_while 30 [ -e /proc/$hook ]; done
+                    restore
+                    { wait_while 10 true; kill -KILL $supervisor; } &
           volumeMounts:
             - name: data
               mountPath: /hab/svc/postgresql/data
@@ -140,7 +223,7 @@ spec:
           annotations:
             habitat.sh/service: report
             habitat.sh/license: accept-no-persist
-            habitat.sh/injected: '{"version":"0.1.0","container":"report","digest":"664da1a9ea0939a2","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","volumes","volumeMounts","labels"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1675332324],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2349386110,1563110872],"startupProbe":[1942167968,4174605796],"livenessProbe":[3784901709,1012835923],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[1052860110,2926486299,1052860110,2511422538]},"scripts":{"1577165000":{"checksProcess":true}}}'
+            habitat.sh/injected: '{"version":"0.1.0","container":"report","digest":"664da1a9ea0939a2","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","labels"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1675332324,1828310547,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1389524098,821479608],"startupProbe":[1942167968,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[1604342754],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[1052860110,2926486299,1052860110,2511422538]},"scripts":{"1577165000":{"checksProcess":true},"4179862627":{"stopSeconds":30}}}'
           labels:
             habitat.sh/ring: default
             habitat.sh/service: report
@@ -182,6 +265,13 @@ spec:
                     secretKeyRef:
                       name: habitat-ring-default-key
                       key: ring-key
+                - name: HAB_SUP_GATEWAY_AUTH_TOKEN
+                  valueFrom:
+                    secretKeyRef:
+                      name: habitat-ring-default-gateway-token
+                      key: token
+                - name: HAB_SUP_HTTP_THREADS
+                  value: $(HAB_SUP_GATEWAY_AUTH_TOKEN)+0
               ports:
                 - name: hab-gossip-udp
                   containerPort: 9638
@@ -193,12 +283,29 @@ spec:
                   containerPort: 9631
                   protocol: TCP
               readinessProbe:
-                httpGet:
-                  path: /services/report/default/health
-                  port: 9631
-                  scheme: HTTP
+                exec:
+                  command:
+                    - /bin/sh
+                    - "-c"
+                    - |
+                      unset http_proxy https_proxy
+                      for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
+                      clock() { read -r now _ </proc/uptime; now=${now%.*}${now#*.}; }
+                      ask() {
+                        wget -q -O /dev/null --header "Authorization: Bearer $HAB_SUP_GATEWAY_AUTH_TOKEN" "http://127.0.0.1:9631/services/report/default/health" &
+                        limit=$((now + 450))
+                        while (sleep $1) || (sleep 1); clock; kill -0 $! 2>/dev/null; do
+                          [ $now -lt $limit ] || { kill -KILL $!; wait; echo 'the Supervisor does not respond'; exit 1; }
+                        done
+                        wait $! || exit 1
+                      }
+                      passed=
+                      { read -r passed </hab/sup/ready; true >/hab/sup/ready; } 2>/dev/null
+                      clock; age=$((now - ${passed:-0})) end=$((now + 3000))
+                      if [ ${age#-} -gt 200 ]; then ask 0.05; else while [ $now -lt $end ]; do ask 0.9; done; fi
+                      { echo $now >/hab/sup/ready; } 2>/dev/null || true
                 periodSeconds: 1
-                timeoutSeconds: 5
+                timeoutSeconds: 40
                 failureThreshold: 2
               startupProbe:
                 exec:
@@ -218,13 +325,76 @@ spec:
                 timeoutSeconds: 5
                 failureThreshold: 2147483647
               livenessProbe:
-                httpGet:
-                  path: /
-                  port: 9631
-                  scheme: HTTP
+                exec:
+                  command:
+                    - /bin/sh
+                    - "-c"
+                    - |
+                      unset http_proxy https_proxy
+                      for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
+                      wget -q -O /dev/null --header "Authorization: Bearer $HAB_SUP_GATEWAY_AUTH_TOKEN" "http://127.0.0.1:9631/" &
+                      request=$!
+                      (
+                        trap 'kill -KILL $!; wait; exit' TERM
+                        sleep 5 &
+                        wait $! && { trap '' PIPE; echo 'the Supervisor does not respond'; kill -KILL $request; }
+                      ) 2>/dev/null &
+                      wait $request
+                      status=$?
+                      { kill $!; wait; } 2>/dev/null
+                      exit $status
                 periodSeconds: 10
                 timeoutSeconds: 5
                 failureThreshold: 3
+              lifecycle:
+                preStop:
+                  exec:
+                    command:
+                      - /bin/sh
+                      - "-c"
+                      - |
+                        sleep 0
+                        exec >/dev/null 2>&1
+                        read -r launcher </hab/launcher/PID
+                        clock() { read -r now _ </proc/uptime; now=${now%.*}${now#*.}; }
+                        wait_while() {
+                          clock; end=$((now + $1 * 100)); shift
+                          while "$@" && clock && [ $now -lt $end ]; do sleep 0.1 || sleep 1; done
+                        }
+                        scan() {
+                          services= hooks=
+                          for file in /proc/[0-9]*/stat; do
+                            read -r stat <$file && pid=${stat%% *} && set -- ${stat##*) } || continue
+                            case $2:$stat in
+                              "$launcher":*'(hab-sup)'*) supervisor=$pid ;;
+                              "$launcher":*) [ $3 = $pid ] && [ $4 != $pid ] && services="$services -$pid" ;;
+                              "$supervisor":*) [ ${20} -ge $began ] && hooks="$hooks $pid" ;;
+                            esac
+                          done
+                        }
+                        any() { for each; do kill -0 $each && return; done; false; }
+                        restore() { for kept in *.spec.kept; do mv $kept ${kept%.kept}; done; }
+                        cd /hab/sup/default/specs || exit 0
+                        clock; began=$now supervisor= stuck=
+                        scan; before=$services
+                        for spec in *.spec; do
+                          if [ $spec != report.spec ] && cp -p $spec $spec.kept; then { sleep 29; restore; } & fi
+                          [ -e $spec ] && hab svc unload any/${spec%.spec} --remote-sup 127.0.0.1:9632 --shutdown-timeout 30 &&
+                            wait_while 10 [ -e $spec ]
+                          [ -e $spec ] && stuck=1
+                        done
+                        scan
+                        for group in ${stuck:+$services}; do
+                          name=report signal=TERM
+                          for file in /hab/svc/*/PID; do pid=; read -r pid <$file; [ "-$pid" = $group ] && name=${file#/hab/svc/}; done
+                          for file in /hab/pkgs/*/"${name%/PID}"/*/*/SHUTDOWN_SIGNAL; do read -r signal <$file; done
+                          kill -$signal $group
+                        done
+                        wait_while 30 any $before $services
+                        scan
+                        for hook in $hooks; do wait_while 30 [ -e /proc/$hook ]; done
+                        restore
+                        { wait_while 10 true; kill -KILL $supervisor; } &
               volumeMounts:
                 - name: habitat-peers
                   mountPath: /habitat
@@ -260,7 +430,7 @@ items:
           annotations:
             habitat.sh/service: agent
             habitat.sh/license: accept-no-persist
-            habitat.sh/injected: '{"version":"0.1.0","container":"agent","digest":"545a19d42968329f","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1675332324],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[262342703,1563110872],"startupProbe":[2726269948,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[1052860110,4252408932,1052860110,2511422538]},"scripts":{"2927892882":{"checksProcess":true}}}'
+            habitat.sh/injected: '{"version":"0.1.0","container":"agent","digest":"545a19d42968329f","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1675332324,1828310547,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2247540585,821479608],"startupProbe":[2726269948,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[2686797495],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[1052860110,4252408932,1052860110,2511422538]},"scripts":{"2927892882":{"checksProcess":true},"106218445":{"sleepSeconds":2,"stopSeconds":30}}}'
         spec:
           containers:
             - name: agent
@@ -296,6 +466,13 @@ items:
                     secretKeyRef:
                       name: habitat-ring-default-key
                       key: ring-key
+                - name: HAB_SUP_GATEWAY_AUTH_TOKEN
+                  valueFrom:
+                    secretKeyRef:
+                      name: habitat-ring-default-gateway-token
+                      key: token
+                - name: HAB_SUP_HTTP_THREADS
+                  value: $(HAB_SUP_GATEWAY_AUTH_TOKEN)+0
               ports:
                 - name: hab-gossip-udp
                   containerPort: 9638
@@ -307,12 +484,29 @@ items:
                   containerPort: 9631
                   protocol: TCP
               readinessProbe:
-                httpGet:
-                  path: /services/agent/default/health
-                  port: 9631
-                  scheme: HTTP
+                exec:
+                  command:
+                    - /bin/sh
+                    - "-c"
+                    - |
+                      unset http_proxy https_proxy
+                      for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
+                      clock() { read -r now _ </proc/uptime; now=${now%.*}${now#*.}; }
+                      ask() {
+                        wget -q -O /dev/null --header "Authorization: Bearer $HAB_SUP_GATEWAY_AUTH_TOKEN" "http://127.0.0.1:9631/services/agent/default/health" &
+                        limit=$((now + 450))
+                        while (sleep $1) || (sleep 1); clock; kill -0 $! 2>/dev/null; do
+                          [ $now -lt $limit ] || { kill -KILL $!; wait; echo 'the Supervisor does not respond'; exit 1; }
+                        done
+                        wait $! || exit 1
+                      }
+                      passed=
+                      { read -r passed </hab/sup/ready; true >/hab/sup/ready; } 2>/dev/null
+                      clock; age=$((now - ${passed:-0})) end=$((now + 3000))
+                      if [ ${age#-} -gt 200 ]; then ask 0.05; else while [ $now -lt $end ]; do ask 0.9; done; fi
+                      { echo $now >/hab/sup/ready; } 2>/dev/null || true
                 periodSeconds: 1
-                timeoutSeconds: 5
+                timeoutSeconds: 40
                 failureThreshold: 2
               startupProbe:
                 exec:
@@ -332,17 +526,76 @@ items:
                 timeoutSeconds: 5
                 failureThreshold: 2147483647
               livenessProbe:
-                httpGet:
-                  path: /
-                  port: 9631
-                  scheme: HTTP
+                exec:
+                  command:
+                    - /bin/sh
+                    - "-c"
+                    - |
+                      unset http_proxy https_proxy
+                      for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
+                      wget -q -O /dev/null --header "Authorization: Bearer $HAB_SUP_GATEWAY_AUTH_TOKEN" "http://127.0.0.1:9631/" &
+                      request=$!
+                      (
+                        trap 'kill -KILL $!; wait; exit' TERM
+                        sleep 5 &
+                        wait $! && { trap '' PIPE; echo 'the Supervisor does not respond'; kill -KILL $request; }
+                      ) 2>/dev/null &
+                      wait $request
+                      status=$?
+                      { kill $!; wait; } 2>/dev/null
+                      exit $status
                 periodSeconds: 10
                 timeoutSeconds: 5
                 failureThreshold: 3
               lifecycle:
                 preStop:
-                  sleep:
-                    seconds: 2
+                  exec:
+                    command:
+                      - /bin/sh
+                      - "-c"
+                      - |
+                        sleep 2
+                        exec >/dev/null 2>&1
+                        read -r launcher </hab/launcher/PID
+                        clock() { read -r now _ </proc/uptime; now=${now%.*}${now#*.}; }
+                        wait_while() {
+                          clock; end=$((now + $1 * 100)); shift
+                          while "$@" && clock && [ $now -lt $end ]; do sleep 0.1 || sleep 1; done
+                        }
+                        scan() {
+                          services= hooks=
+                          for file in /proc/[0-9]*/stat; do
+                            read -r stat <$file && pid=${stat%% *} && set -- ${stat##*) } || continue
+                            case $2:$stat in
+                              "$launcher":*'(hab-sup)'*) supervisor=$pid ;;
+                              "$launcher":*) [ $3 = $pid ] && [ $4 != $pid ] && services="$services -$pid" ;;
+                              "$supervisor":*) [ ${20} -ge $began ] && hooks="$hooks $pid" ;;
+                            esac
+                          done
+                        }
+                        any() { for each; do kill -0 $each && return; done; false; }
+                        restore() { for kept in *.spec.kept; do mv $kept ${kept%.kept}; done; }
+                        cd /hab/sup/default/specs || exit 0
+                        clock; began=$now supervisor= stuck=
+                        scan; before=$services
+                        for spec in *.spec; do
+                          if [ $spec != agent.spec ] && cp -p $spec $spec.kept; then { sleep 27; restore; } & fi
+                          [ -e $spec ] && hab svc unload any/${spec%.spec} --remote-sup 127.0.0.1:9632 --shutdown-timeout 30 &&
+                            wait_while 10 [ -e $spec ]
+                          [ -e $spec ] && stuck=1
+                        done
+                        scan
+                        for group in ${stuck:+$services}; do
+                          name=agent signal=TERM
+                          for file in /hab/svc/*/PID; do pid=; read -r pid <$file; [ "-$pid" = $group ] && name=${file#/hab/svc/}; done
+                          for file in /hab/pkgs/*/"${name%/PID}"/*/*/SHUTDOWN_SIGNAL; do read -r signal <$file; done
+                          kill -$signal $group
+                        done
+                        wait_while 30 any $before $services
+                        scan
+                        for hook in $hooks; do wait_while 30 [ -e /proc/$hook ]; done
+                        restore
+                        { wait_while 10 true; kill -KILL $supervisor; } &
               volumeMounts:
                 - name: habitat-peers
                   mountPath: /habitat

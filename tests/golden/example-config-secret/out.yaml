@@ -35,14 +35,10 @@ spec:
         habitat.sh/service: redis
         habitat.sh/ring: secret
         habitat.sh/config-secret: redis-config
-        # A change reaches only new pods, so a mistake stops at the first one.
-        habitat.sh/config-update: rollout
-        # Otherwise any pod can read the configuration from the Supervisor.
-        habitat.sh/gateway-auth: managed
         # Accepts Chef's license for this pod.
         habitat.sh/license: accept-no-persist
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: habitat-config-copy
-        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"c8120d62b4f61c77","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-config","habitat-config-copy","habitat-peers"],"volumeMounts":["/hab/user/redis/config","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","initContainers"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,1188276438,3767843031,2225209023,3350609346,2159628089,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2790890161,821479608],"startupProbe":[2150150638,4174605796],"livenessProbe":[3996837079,751839038],"lifecycle":[1063273896],"volumes":[310005190,635395364,3846790771],"volumeMounts":[1327804030,550353942],"labels":[2487451466,4031141910,1052860110,2511422538],"initContainers":[99047669],"annotations":[3212645790]},"scripts":{"818806090":{"checksProcess":true,"ports":[6379]}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"de3bc1445b1b31ee","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-config","habitat-config-copy","habitat-peers"],"volumeMounts":["/hab/user/redis/config","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","initContainers"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,1188276438,3767843031,2225209023,3350609346,2159628089,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2790890161,821479608],"startupProbe":[3730942326,4174605796],"livenessProbe":[3996837079,165595581],"lifecycle":[1657608970],"volumes":[310005190,635395364,3846790771],"volumeMounts":[1327804030,550353942],"labels":[2487451466,4031141910,1052860110,2511422538],"initContainers":[99047669],"annotations":[3212645790]},"scripts":{"389851905":{"checksProcess":true,"ports":[6379]},"585303136":{"sleepSeconds":2,"stopSeconds":30}}}'
     spec:
       containers:
         - name: redis
@@ -139,12 +135,27 @@ spec:
                   since=$ticks; started self; age=$((ticks - since))
                   [ $age -ge 100 ] || { left=$((199 - age)); sleep 0.${left#1} && started $pid; } ||
                     fail "the service has not run for a second"
-                  [ $age -lt 3000 ] || exit 0
-                  open=,
+                  sockets= open=,
                   for table in tcp tcp6; do
-                    { read -r _; while read -r _ at _ state _ && [ $state = 0A ]; do open=$open$((0x${at##*:})),; done; } \
-                      </proc/net/$table
+                    { read -r _; while read -r _ at _ state _ && [ $state = 0A ]; do
+                      sockets="$sockets $at" open=$open$((0x${at##*:})),
+                    done; } </proc/net/$table
                   done
+                  reachable= loopback= forwarded=
+                  for at in $sockets; do
+                    case $at in
+                      *:25A6|*:259F|*:25A0) ;;
+                      *:102C|*:102F|*:105E|*:105F|*:3A98|*:3A99|*:3A9C|*:3A9E|*:3AA0|*:3AAC|*:3AAD|*:3ACD|*:3AF2) forwarded=1 ;;
+                      ??????7F:* | *0000FFFF0000??????7F:* | 00000000000000000000000001000000:*) loopback=1 ;;
+                      *) reachable=1 ;;
+                    esac
+                  done
+                  [ "$loopback$forwarded" != 11 ] || reachable=1
+                  [ "$reachable" ] || for table in udp udp6; do
+                    while read -r _ at _; do case $at in *:18EB) reachable=1 ;; esac; done </proc/net/$table
+                  done
+                  [ "$reachable" ] || fail "the service listens on no port that other pods can reach"
+                  [ $age -lt 3000 ] || exit 0
                   for port in 6379; do
                     case $open in *,$port,*) ;; *) fail "the service does not listen on port $port yet" ;; esac
                   done
@@ -170,13 +181,58 @@ spec:
                   status=$?
                   { kill $!; wait; } 2>/dev/null
                   exit $status
-            periodSeconds: 30
+            periodSeconds: 10
             timeoutSeconds: 5
-            failureThreshold: 10
+            failureThreshold: 30
           lifecycle:
             preStop:
-              sleep:
-                seconds: 2
+              exec:
+                command:
+                  - /bin/sh
+                  - "-c"
+                  - |
+                    sleep 2
+                    exec >/dev/null 2>&1
+                    read -r launcher </hab/launcher/PID
+                    clock() { read -r now _ </proc/uptime; now=${now%.*}${now#*.}; }
+                    wait_while() {
+                      clock; end=$((now + $1 * 100)); shift
+                      while "$@" && clock && [ $now -lt $end ]; do sleep 0.1 || sleep 1; done
+                    }
+                    scan() {
+                      services= hooks=
+                      for file in /proc/[0-9]*/stat; do
+                        read -r stat <$file && pid=${stat%% *} && set -- ${stat##*) } || continue
+                        case $2:$stat in
+                          "$launcher":*'(hab-sup)'*) supervisor=$pid ;;
+                          "$launcher":*) [ $3 = $pid ] && [ $4 != $pid ] && services="$services -$pid" ;;
+                          "$supervisor":*) [ ${20} -ge $began ] && hooks="$hooks $pid" ;;
+                        esac
+                      done
+                    }
+                    any() { for each; do kill -0 $each && return; done; false; }
+                    restore() { for kept in *.spec.kept; do mv $kept ${kept%.kept}; done; }
+                    cd /hab/sup/default/specs || exit 0
+                    clock; began=$now supervisor= stuck=
+                    scan; before=$services
+                    for spec in *.spec; do
+                      if [ $spec != redis.spec ] && cp -p $spec $spec.kept; then { sleep 27; restore; } & fi
+                      [ -e $spec ] && hab svc unload any/${spec%.spec} --remote-sup 127.0.0.1:9632 --shutdown-timeout 30 &&
+                        wait_while 10 [ -e $spec ]
+                      [ -e $spec ] && stuck=1
+                    done
+                    scan
+                    for group in ${stuck:+$services}; do
+                      name=redis signal=TERM
+                      for file in /hab/svc/*/PID; do pid=; read -r pid <$file; [ "-$pid" = $group ] && name=${file#/hab/svc/}; done
+                      for file in /hab/pkgs/*/"${name%/PID}"/*/*/SHUTDOWN_SIGNAL; do read -r signal <$file; done
+                      kill -$signal $group
+                    done
+                    wait_while 30 any $before $services
+                    scan
+                    for hook in $hooks; do wait_while 30 [ -e /proc/$hook ]; done
+                    restore
+                    { wait_while 10 true; kill -KILL $supervisor; } &
           volumeMounts:
             - name: habitat-config-copy
               mountPath: /hab/user/redis/config

@@ -25,7 +25,7 @@ spec:
         habitat.sh/service: redis
         # Accepts Chef's license for this pod. Without it, the Supervisor exits.
         habitat.sh/license: accept-no-persist
-        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"ab6bb5dabeaa19a6","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,387109734,2225209023,1675332324],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3055923710,1563110872],"startupProbe":[2150150638,4174605796],"livenessProbe":[3784901709,165595581],"lifecycle":[1063273896],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[1052860110,4031141910,1052860110,2511422538]},"scripts":{"818806090":{"checksProcess":true,"ports":[6379]}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"ab6bb5dabeaa19a6","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,387109734,2225209023,1675332324,1828310547,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2790890161,821479608],"startupProbe":[3730942326,4174605796],"livenessProbe":[3996837079,165595581],"lifecycle":[1657608970],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[1052860110,4031141910,1052860110,2511422538]},"scripts":{"389851905":{"checksProcess":true,"ports":[6379]},"585303136":{"sleepSeconds":2,"stopSeconds":30}}}'
     spec:
       containers:
         - name: redis
@@ -76,13 +76,37 @@ spec:
                 secretKeyRef:
                   name: habitat-ring-default-key
                   key: ring-key
+            - name: HAB_SUP_GATEWAY_AUTH_TOKEN
+              valueFrom:
+                secretKeyRef:
+                  name: habitat-ring-default-gateway-token
+                  key: token
+            - name: HAB_SUP_HTTP_THREADS
+              value: $(HAB_SUP_GATEWAY_AUTH_TOKEN)+0
           readinessProbe:
-            httpGet:
-              path: /services/redis/default/health
-              port: 9631
-              scheme: HTTP
+            exec:
+              command:
+                - /bin/sh
+                - "-c"
+                - |
+                  unset http_proxy https_proxy
+                  for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
+                  clock() { read -r now _ </proc/uptime; now=${now%.*}${now#*.}; }
+                  ask() {
+                    wget -q -O /dev/null --header "Authorization: Bearer $HAB_SUP_GATEWAY_AUTH_TOKEN" "http://127.0.0.1:9631/services/redis/default/health" &
+                    limit=$((now + 450))
+                    while (sleep $1) || (sleep 1); clock; kill -0 $! 2>/dev/null; do
+                      [ $now -lt $limit ] || { kill -KILL $!; wait; echo 'the Supervisor does not respond'; exit 1; }
+                    done
+                    wait $! || exit 1
+                  }
+                  passed=
+                  { read -r passed </hab/sup/ready; true >/hab/sup/ready; } 2>/dev/null
+                  clock; age=$((now - ${passed:-0})) end=$((now + 3000))
+                  if [ ${age#-} -gt 200 ]; then ask 0.05; else while [ $now -lt $end ]; do ask 0.9; done; fi
+                  { echo $now >/hab/sup/ready; } 2>/dev/null || true
             periodSeconds: 1
-            timeoutSeconds: 5
+            timeoutSeconds: 40
             failureThreshold: 2
           startupProbe:
             exec:
@@ -98,12 +122,27 @@ spec:
                   since=$ticks; started self; age=$((ticks - since))
                   [ $age -ge 100 ] || { left=$((199 - age)); sleep 0.${left#1} && started $pid; } ||
                     fail "the service has not run for a second"
-                  [ $age -lt 3000 ] || exit 0
-                  open=,
+                  sockets= open=,
                   for table in tcp tcp6; do
-                    { read -r _; while read -r _ at _ state _ && [ $state = 0A ]; do open=$open$((0x${at##*:})),; done; } \
-                      </proc/net/$table
+                    { read -r _; while read -r _ at _ state _ && [ $state = 0A ]; do
+                      sockets="$sockets $at" open=$open$((0x${at##*:})),
+                    done; } </proc/net/$table
                   done
+                  reachable= loopback= forwarded=
+                  for at in $sockets; do
+                    case $at in
+                      *:25A6|*:259F|*:25A0) ;;
+                      *:102C|*:102F|*:105E|*:105F|*:3A98|*:3A99|*:3A9C|*:3A9E|*:3AA0|*:3AAC|*:3AAD|*:3ACD|*:3AF2) forwarded=1 ;;
+                      ??????7F:* | *0000FFFF0000??????7F:* | 00000000000000000000000001000000:*) loopback=1 ;;
+                      *) reachable=1 ;;
+                    esac
+                  done
+                  [ "$loopback$forwarded" != 11 ] || reachable=1
+                  [ "$reachable" ] || for table in udp udp6; do
+                    while read -r _ at _; do case $at in *:18EB) reachable=1 ;; esac; done </proc/net/$table
+                  done
+                  [ "$reachable" ] || fail "the service listens on no port that other pods can reach"
+                  [ $age -lt 3000 ] || exit 0
                   for port in 6379; do
                     case $open in *,$port,*) ;; *) fail "the service does not listen on port $port yet" ;; esac
                   done
@@ -111,17 +150,76 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 2147483647
           livenessProbe:
-            httpGet:
-              path: /
-              port: 9631
-              scheme: HTTP
+            exec:
+              command:
+                - /bin/sh
+                - "-c"
+                - |
+                  unset http_proxy https_proxy
+                  for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
+                  wget -q -O /dev/null --header "Authorization: Bearer $HAB_SUP_GATEWAY_AUTH_TOKEN" "http://127.0.0.1:9631/" &
+                  request=$!
+                  (
+                    trap 'kill -KILL $!; wait; exit' TERM
+                    sleep 5 &
+                    wait $! && { trap '' PIPE; echo 'the Supervisor does not respond'; kill -KILL $request; }
+                  ) 2>/dev/null &
+                  wait $request
+                  status=$?
+                  { kill $!; wait; } 2>/dev/null
+                  exit $status
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 30
           lifecycle:
             preStop:
-              sleep:
-                seconds: 2
+              exec:
+                command:
+                  - /bin/sh
+                  - "-c"
+                  - |
+                    sleep 2
+                    exec >/dev/null 2>&1
+                    read -r launcher </hab/launcher/PID
+                    clock() { read -r now _ </proc/uptime; now=${now%.*}${now#*.}; }
+                    wait_while() {
+                      clock; end=$((now + $1 * 100)); shift
+                      while "$@" && clock && [ $now -lt $end ]; do sleep 0.1 || sleep 1; done
+                    }
+                    scan() {
+                      services= hooks=
+                      for file in /proc/[0-9]*/stat; do
+                        read -r stat <$file && pid=${stat%% *} && set -- ${stat##*) } || continue
+                        case $2:$stat in
+                          "$launcher":*'(hab-sup)'*) supervisor=$pid ;;
+                          "$launcher":*) [ $3 = $pid ] && [ $4 != $pid ] && services="$services -$pid" ;;
+                          "$supervisor":*) [ ${20} -ge $began ] && hooks="$hooks $pid" ;;
+                        esac
+                      done
+                    }
+                    any() { for each; do kill -0 $each && return; done; false; }
+                    restore() { for kept in *.spec.kept; do mv $kept ${kept%.kept}; done; }
+                    cd /hab/sup/default/specs || exit 0
+                    clock; began=$now supervisor= stuck=
+                    scan; before=$services
+                    for spec in *.spec; do
+                      if [ $spec != redis.spec ] && cp -p $spec $spec.kept; then { sleep 27; restore; } & fi
+                      [ -e $spec ] && hab svc unload any/${spec%.spec} --remote-sup 127.0.0.1:9632 --shutdown-timeout 30 &&
+                        wait_while 10 [ -e $spec ]
+                      [ -e $spec ] && stuck=1
+                    done
+                    scan
+                    for group in ${stuck:+$services}; do
+                      name=redis signal=TERM
+                      for file in /hab/svc/*/PID; do pid=; read -r pid <$file; [ "-$pid" = $group ] && name=${file#/hab/svc/}; done
+                      for file in /hab/pkgs/*/"${name%/PID}"/*/*/SHUTDOWN_SIGNAL; do read -r signal <$file; done
+                      kill -$signal $group
+                    done
+                    wait_while 30 any $before $services
+                    scan
+                    for hook in $hooks; do wait_while 30 [ -e /proc/$hook ]; done
+                    restore
+                    { wait_while 10 true; kill -KILL $supervisor; } &
           volumeMounts:
             - name: habitat-peers
               mountPath: /habitat

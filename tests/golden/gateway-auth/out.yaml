@@ -7,7 +7,7 @@ metadata:
     habitat.sh/service: redis
     habitat.sh/license: accept-no-persist
     habitat.sh/gateway-auth: managed
-    habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"f18c7329052a49e4","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","labels"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,387109734,2225209023,1675332324,1828310547,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2790890161,821479608],"startupProbe":[2811226652,4174605796],"livenessProbe":[3996837079,751839038],"lifecycle":[1063273896],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[1052860110,4031141910,1052860110,2511422538]},"scripts":{"750565333":{"checksProcess":true}}}'
+    habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"f18c7329052a49e4","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","labels"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,387109734,2225209023,1675332324,1828310547,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2790890161,821479608],"startupProbe":[2811226652,4174605796],"livenessProbe":[3996837079,165595581],"lifecycle":[1657608970],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[1052860110,4031141910,1052860110,2511422538]},"scripts":{"750565333":{"checksProcess":true},"585303136":{"sleepSeconds":2,"stopSeconds":30}}}'
     kustomize.toolkit.fluxcd.io/substitute: disabled
   labels:
     habitat.sh/ring: default
@@ -127,13 +127,58 @@ spec:
               status=$?
               { kill $!; wait; } 2>/dev/null
               exit $status
-        periodSeconds: 30
+        periodSeconds: 10
         timeoutSeconds: 5
-        failureThreshold: 10
+        failureThreshold: 30
       lifecycle:
         preStop:
-          sleep:
-            seconds: 2
+          exec:
+            command:
+              - /bin/sh
+              - "-c"
+              - |
+                sleep 2
+                exec >/dev/null 2>&1
+                read -r launcher </hab/launcher/PID
+                clock() { read -r now _ </proc/uptime; now=${now%.*}${now#*.}; }
+                wait_while() {
+                  clock; end=$((now + $1 * 100)); shift
+                  while "$@" && clock && [ $now -lt $end ]; do sleep 0.1 || sleep 1; done
+                }
+                scan() {
+                  services= hooks=
+                  for file in /proc/[0-9]*/stat; do
+                    read -r stat <$file && pid=${stat%% *} && set -- ${stat##*) } || continue
+                    case $2:$stat in
+                      "$launcher":*'(hab-sup)'*) supervisor=$pid ;;
+                      "$launcher":*) [ $3 = $pid ] && [ $4 != $pid ] && services="$services -$pid" ;;
+                      "$supervisor":*) [ ${20} -ge $began ] && hooks="$hooks $pid" ;;
+                    esac
+                  done
+                }
+                any() { for each; do kill -0 $each && return; done; false; }
+                restore() { for kept in *.spec.kept; do mv $kept ${kept%.kept}; done; }
+                cd /hab/sup/default/specs || exit 0
+                clock; began=$now supervisor= stuck=
+                scan; before=$services
+                for spec in *.spec; do
+                  if [ $spec != redis.spec ] && cp -p $spec $spec.kept; then { sleep 27; restore; } & fi
+                  [ -e $spec ] && hab svc unload any/${spec%.spec} --remote-sup 127.0.0.1:9632 --shutdown-timeout 30 &&
+                    wait_while 10 [ -e $spec ]
+                  [ -e $spec ] && stuck=1
+                done
+                scan
+                for group in ${stuck:+$services}; do
+                  name=redis signal=TERM
+                  for file in /hab/svc/*/PID; do pid=; read -r pid <$file; [ "-$pid" = $group ] && name=${file#/hab/svc/}; done
+                  for file in /hab/pkgs/*/"${name%/PID}"/*/*/SHUTDOWN_SIGNAL; do read -r signal <$file; done
+                  kill -$signal $group
+                done
+                wait_while 30 any $before $services
+                scan
+                for hook in $hooks; do wait_while 30 [ -e /proc/$hook ]; done
+                restore
+                { wait_while 10 true; kill -KILL $supervisor; } &
       volumeMounts:
         - name: habitat-peers
           mountPath: /habitat

@@ -14,8 +14,8 @@ spec:
         habitat.sh/container: hab
         habitat.sh/files-secret: web-files
         habitat.sh/license: accept-no-persist
-        cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: habitat-files
-        habitat.sh/injected: '{"version":"0.1.0","container":"hab","digest":"cc0dbd71ae20ba99","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"volumes":["habitat-files-source","habitat-files","habitat-peers"],"volumeMounts":["/hab/svc/web/files","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-image-files","habitat-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","volumes","volumeMounts","labels"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1675332324],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2630291305,1563110872],"startupProbe":[3784901709,333798839],"livenessProbe":[3784901709,1012835923],"volumes":[1606525041,1453853257,3846790771],"volumeMounts":[1019425243,550353942],"labels":[1052860110,1199329878,1052860110,2511422538],"initContainers":[427890650,206006997],"annotations":[3797606639]}}'
+        cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: habitat-config-copy,habitat-files
+        habitat.sh/injected: '{"version":"0.1.0","container":"hab","digest":"cc0dbd71ae20ba99","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"volumes":["habitat-config-copy","habitat-files-source","habitat-files","habitat-peers"],"volumeMounts":["/hab/svc/web/files","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-image-files","habitat-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","volumes","volumeMounts","labels"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1675332324,1828310547,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3646070791,821479608],"startupProbe":[3996837079,333798839],"livenessProbe":[3996837079,1012835923],"volumes":[635395364,1606525041,1453853257,3846790771],"volumeMounts":[1019425243,550353942],"labels":[1052860110,1199329878,1052860110,2511422538],"initContainers":[427890650,2547571808],"annotations":[3638989869]}}'
       labels:
         habitat.sh/ring: default
         habitat.sh/service: web
@@ -30,7 +30,7 @@ spec:
           command:
             - /bin/sh
             - "-c"
-            - set -e; report() { echo "$1"; if [ -w /dev/termination-log ]; then echo "$1" >/dev/termination-log; fi; }; copied=; while [ $# -gt 0 ]; do cd -P "$1/..data" && copied="$copied ${1##*/}=${PWD##*/}"; for file in "$1"/* "$1"/.[!.]*; do if [ -f "$file" ]; then cp -f "$file" "$2/"; fi; done; shift 2; done; report "$copied"
+            - set -e; report() { echo "$1"; if [ -w /dev/termination-log ]; then echo "$1" >/dev/termination-log; fi; }; if [ -e /habitat-config-copy/.copied ]; then read -r copied </habitat-config-copy/.copied || :; else copied=; while [ $# -gt 0 ]; do cd -P "$1/..data" && copied="$copied ${1##*/}=${PWD##*/}"; for file in "$1"/* "$1"/.[!.]*; do if [ -f "$file" ]; then cp -f "$file" "$2/"; fi; done; shift 2; done; echo "$copied" >/habitat-config-copy/.copied; fi; report "$copied"
             - copy
             - /habitat-files-source
             - /habitat-files
@@ -51,6 +51,8 @@ spec:
               readOnly: true
             - name: habitat-files
               mountPath: /habitat-files
+            - name: habitat-config-copy
+              mountPath: /habitat-config-copy
         - name: habitat-image-files
           image: registry.example.com/acme/web:1.0
           command:
@@ -156,6 +158,13 @@ spec:
                 secretKeyRef:
                   name: habitat-ring-default-key
                   key: ring-key
+            - name: HAB_SUP_GATEWAY_AUTH_TOKEN
+              valueFrom:
+                secretKeyRef:
+                  name: habitat-ring-default-gateway-token
+                  key: token
+            - name: HAB_SUP_HTTP_THREADS
+              value: $(HAB_SUP_GATEWAY_AUTH_TOKEN)+0
           ports:
             - name: hab-gossip-udp
               containerPort: 9638
@@ -167,26 +176,71 @@ spec:
               containerPort: 9631
               protocol: TCP
           readinessProbe:
-            httpGet:
-              path: /services/web/default/health
-              port: 9631
-              scheme: HTTP
+            exec:
+              command:
+                - /bin/sh
+                - "-c"
+                - |
+                  unset http_proxy https_proxy
+                  for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
+                  clock() { read -r now _ </proc/uptime; now=${now%.*}${now#*.}; }
+                  ask() {
+                    wget -q -O /dev/null --header "Authorization: Bearer $HAB_SUP_GATEWAY_AUTH_TOKEN" "http://127.0.0.1:9631/services/web/default/health" &
+                    limit=$((now + 450))
+                    while (sleep $1) || (sleep 1); clock; kill -0 $! 2>/dev/null; do
+                      [ $now -lt $limit ] || { kill -KILL $!; wait; echo 'the Supervisor does not respond'; exit 1; }
+                    done
+                    wait $! || exit 1
+                  }
+                  passed=
+                  { read -r passed </hab/sup/ready; true >/hab/sup/ready; } 2>/dev/null
+                  clock; age=$((now - ${passed:-0})) end=$((now + 3000))
+                  if [ ${age#-} -gt 200 ]; then ask 0.05; else while [ $now -lt $end ]; do ask 0.9; done; fi
+                  { echo $now >/hab/sup/ready; } 2>/dev/null || true
             periodSeconds: 1
-            timeoutSeconds: 5
+            timeoutSeconds: 40
             failureThreshold: 2
           startupProbe:
-            httpGet:
-              path: /
-              port: 9631
-              scheme: HTTP
+            exec:
+              command:
+                - /bin/sh
+                - "-c"
+                - |
+                  unset http_proxy https_proxy
+                  for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
+                  wget -q -O /dev/null --header "Authorization: Bearer $HAB_SUP_GATEWAY_AUTH_TOKEN" "http://127.0.0.1:9631/" &
+                  request=$!
+                  (
+                    trap 'kill -KILL $!; wait; exit' TERM
+                    sleep 5 &
+                    wait $! && { trap '' PIPE; echo 'the Supervisor does not respond'; kill -KILL $request; }
+                  ) 2>/dev/null &
+                  wait $request
+                  status=$?
+                  { kill $!; wait; } 2>/dev/null
+                  exit $status
             periodSeconds: 1
             timeoutSeconds: 5
             failureThreshold: 300
           livenessProbe:
-            httpGet:
-              path: /
-              port: 9631
-              scheme: HTTP
+            exec:
+              command:
+                - /bin/sh
+                - "-c"
+                - |
+                  unset http_proxy https_proxy
+                  for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
+                  wget -q -O /dev/null --header "Authorization: Bearer $HAB_SUP_GATEWAY_AUTH_TOKEN" "http://127.0.0.1:9631/" &
+                  request=$!
+                  (
+                    trap 'kill -KILL $!; wait; exit' TERM
+                    sleep 5 &
+                    wait $! && { trap '' PIPE; echo 'the Supervisor does not respond'; kill -KILL $request; }
+                  ) 2>/dev/null &
+                  wait $request
+                  status=$?
+                  { kill $!; wait; } 2>/dev/null
+                  exit $status
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 3
@@ -199,6 +253,8 @@ spec:
       containers:
         - {name: work, image: registry.example.com/acme/work:1.0}
       volumes:
+        - name: habitat-config-copy
+          emptyDir: {}
         - name: habitat-files-source
           secret:
             secretName: web-files

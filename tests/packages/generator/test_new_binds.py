@@ -69,7 +69,7 @@ def test_bind_to_a_service_gets_no_note(new, bind):  # noqa: F811
     flags = (f"--bind={bind}", "--config=bind_exports.backend.port = 1")
     result = new("port = 80", *flags, files={"config/a": MEMBERS}, BINDS="backend=port", EXPORTS="port=port")
     assert pod(result)["metadata"]["annotations"]["habitat.sh/bind"] == bind
-    assert ["no reconfigure hook" in note for note in result.stderr.splitlines()] == [True]
+    assert result.stderr == ""
 
 
 @pytest.mark.parametrize("flags", [[], ["--config=bind_exports.db.superuser_password = 'a'"], ["--secret=own"]])

@@ -90,12 +90,12 @@ def test_etcd_names_its_members_with_the_scheme_and_the_port_of_its_settings(new
     assert output == "db-0=http://db-0:99,db-1=http://db-1:99 http://db-1:99 token-shop\n"
 
 
-def test_rabbitmq_gets_a_cookie_and_a_password_behind_a_closed_gateway(new):
+def test_rabbitmq_gets_a_cookie_and_a_password(new):
     printed = new("core/rabbitmq", "--clustered", "--offline")
     values = printed.objects["Secret"]["stringData"]
     settings = {"default_pass": values["password"], "erlang": {"cookie": values["erlang-cookie"]}}
     assert tomllib.loads(values["user.toml"]) == settings
-    assert (printed.annotations["habitat.sh/gateway-auth"], keeps_var(printed)) == ("managed", True)
+    assert keeps_var(printed)
 
 
 @pytest.mark.parametrize(

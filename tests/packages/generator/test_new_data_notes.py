@@ -1,7 +1,5 @@
 """What `new` says about the data of a package that it does not know."""
 
-import re
-
 import pytest
 
 from tests.packages.generator.test_new_clustered import DATA, VAR, api, keeps_var, new
@@ -106,38 +104,8 @@ def test_development_mode_has_the_first_note_and_none_about_loopback(new):
     assert ["in memory" in on_disk, "loopback" in on_disk] == [False, True]
 
 
-@pytest.mark.parametrize(
-    ("setting", "is_noted"),
-    [
-        ('root_password = "x"', True),
-        ('rootpw = "x"', True),
-        ('api.authToken = "x"', True),
-        ('root_password = ""', False),
-        ("require_password = true", False),
-        ('password_file = "/etc/x"', False),
-        ('proxy_pass = "http://web"', False),
-        ('fastcgi_pass = "php:9000"', False),
-    ],
-)
-def test_password_of_any_package_gets_the_note_about_the_gateway(setting, is_noted, new):
-    printed = new("acme/ledger", f"--config={setting}")
-    assert ("Supervisor's gateway" in printed.notes, "gateway-auth" in printed.text) == (is_noted, False)
-
-
-def test_note_about_an_annotation_ends_when_a_default_has_its_value(new, api):
-    def advice(storage=("--storage=1Gi",)):
-        notes = new("acme/ledger", '--config=password = "x"', *storage).notes
-        return re.findall(r"add the annotation habitat\.sh/(\S+:)", notes)
-
-    assert advice(storage=()) == ["gateway-auth:"], "a rollout for each change would delete the data"
-    assert advice() == ["gateway-auth:", "config-update:"]
-    defaults = {"default.habitat.sh/gateway-auth": "managed", "default.habitat.sh/config-update": "rollout"}
-    api["namespaces/shop"]["metadata"]["annotations"] = defaults
-    assert advice() == []
-
-
 def test_note_about_omitted_settings_comes_first_and_says_how_to_keep_them(new, api):
     new("acme/ledger", "--storage=1Gi", "--config=a = 1", "--config=b = 2").apply(api)
     first, *_, last = new("acme/ledger", "--storage=1Gi", "--config=c = 3").notes.splitlines()
     assert first.endswith("a, b from the settings of the running workload: to keep a setting, repeat it with --config")
-    assert "config-update" in last
+    assert "starts a rollout" in last

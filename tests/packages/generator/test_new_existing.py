@@ -41,11 +41,7 @@ class Printed:
 
     @property
     def new_defaults(self):
-        return [
-            "appendonly" in self.config,
-            "habitat.sh/gateway-auth" in self.annotations,
-            "resources" in self.container,
-        ]
+        return ["appendonly" in self.config, "resources" in self.container]
 
 
 def secret(values):
@@ -72,9 +68,7 @@ def new(api):
         )
 
 
-@pytest.mark.parametrize(
-    ("line", "defaults", "notes"), [(REDIS, [True, True, True], 2), (POSTGRESQL, [False, False, True], 1)]
-)
+@pytest.mark.parametrize(("line", "defaults", "notes"), [(REDIS, [True, True], 2), (POSTGRESQL, [False, True], 1)])
 def test_new_group_gets_every_default_and_the_same_bytes_again(line, defaults, notes, new, api):
     first = new(*line).apply(api)
     assert first.new_defaults == defaults
@@ -96,8 +90,8 @@ def test_new_group_gets_every_default_and_the_same_bytes_again(line, defaults, n
 def test_group_that_may_exist_gets_notes_instead_of_new_defaults(responses, new, api):
     api.update(responses or {})
     printed = new(*REDIS, *(() if responses else ["--offline"]))
-    assert printed.new_defaults == [False] * 3
-    for advice in ("--secret NAME", "15 minutes of writes", "gateway-auth: managed"):
+    assert printed.new_defaults == [False] * 2
+    for advice in ("--secret NAME", "15 minutes of writes"):
         assert advice in printed.notes
 
 
@@ -133,8 +127,7 @@ def test_own_secret_makes_the_output_reproducible(line, is_in_config, new, api):
     first = new(*line, "--offline", "--secret=mine")
     assert new(*line, "--offline", "--secret=mine").text == first.text
     assert ("Secret" in first.objects, "-passwords" in first.text, "mine" in first.text) == (False, False, True)
-    options = [first.annotations.get(f"habitat.sh/{name}") for name in ("config-secret", "gateway-auth")]
-    assert options == (["mine", "managed"] if is_in_config else [None, None])
+    assert first.annotations.get("habitat.sh/config-secret") == ("mine" if is_in_config else None)
     first.apply(api)
     assert new(*line).text == first.text
 
@@ -243,7 +236,6 @@ def test_user_toml_beside_the_password_of_postgresql_is_mounted(new, api):
     api["secrets/postgresql13-passwords"] = secret({"password": "a", "user.toml": "superuser.password = 'a'"})
     printed = new(*POSTGRESQL)
     assert printed.annotations["habitat.sh/config-secret"] == "postgresql13-passwords"
-    assert "gateway-auth: managed" in printed.notes
     assert "-passwords" not in new(*POSTGRESQL, "--secret=mine").text
     printed.apply(api)
     assert "-passwords" not in new(*POSTGRESQL, "--secret=mine").text
@@ -343,14 +335,9 @@ def test_manifest_names_the_namespace_only_if_it_depends_on_it(line, new, api):
 def test_flag_that_is_added_or_removed_takes_effect(flag, name, new, api):
     line = (*WEB, "--namespace=shop")
     plain, flagged = new(*line), new(*line, flag)
-    if flag == "--restricted":  # It closes only the gateway of a new workload, which has no clients yet.
-        [closed] = (text for text in flagged.text.splitlines(keepends=True) if "gateway-auth: managed" in text)
-        expected = flagged.text.replace(closed, "")
-    else:
-        expected = flagged.text
     plain.apply(api)
     added = new(*line, flag)
-    assert added.text == expected
+    assert added.text == flagged.text
     added.apply(api)
     again = new(*line)
     assert again.text == plain.text

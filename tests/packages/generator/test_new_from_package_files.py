@@ -7,7 +7,6 @@ import pytest
 
 from testbed.processes.command_line import inject, parse_yaml_stream, run
 from testbed.samples.harts import SERVICE
-from testbed.servers.apiserver import fake_api_server
 
 WEB = "acme/web/1.0.0/20261201000000"
 
@@ -48,33 +47,6 @@ def test_pod_stops_as_its_package_declares(new, metadata, options, timeout, grac
     template = pod(new("port = 80", *options, **metadata))
     assert template["metadata"]["annotations"].get("habitat.sh/shutdown-timeout") == timeout
     assert template["spec"].get("terminationGracePeriodSeconds") == grace
-
-
-@pytest.mark.parametrize(
-    ("script", "is_child"),
-    [
-        ("exec 2>&1\nexec web 2>&1 || true", False),
-        ("cd / && HOME=/ exec 2> /dev/null web", False),
-        ("exec 2>&1 </dev/null  # exec web\n# exec web\nweb --exec now", True),
-        ("exec web \\\n  2>&1 | tee log", True),
-    ],
-)
-def test_run_hook_without_exec_is_noted(new, script, is_child):
-    assert ("has no exec" in new("port = 80", files={"hooks/run": script}).stderr) == is_child
-
-
-def test_run_hook_without_exec_gets_a_timeout_only_in_a_new_workload(depot, tmp_path):
-    depot.origins.package(WEB, SERVICE | {"hooks/run": "web"})
-    depot.publish(WEB, "", "port = 80")
-    with fake_api_server(tmp_path) as api:
-        line = ("new", "acme/web", "--builder", depot.url, "--accept-license", "--kubeconfig", api.kubeconfig)
-        api["namespaces/shop"]["metadata"]["labels"] = {"habitat.sh/injection": "enabled"}
-        api["mutatingwebhookconfigurations"] = 403
-        first = run(*line)
-        running = api["deployments/web"] = parse_yaml_stream(first.stdout)[0]
-        assert run(*line).stdout == first.stdout
-        assert running["spec"]["template"]["metadata"]["annotations"].pop("habitat.sh/shutdown-timeout") == "8"
-        assert pod(run(*line)) == running["spec"]["template"]
 
 
 def service_ports(result) -> list[str]:
@@ -192,10 +164,3 @@ def test_setting_that_no_template_reads_gets_a_note(new, template, is_read):
 def test_bind_that_needs_the_password_of_postgresql_gets_a_note(new, exports, has_note):
     notes = new("port = 80", "--bind=database:postgresql15.default", BINDS=f"database={exports}").stderr
     assert ("#bind-to-postgresql" in notes) == has_note
-
-
-@pytest.mark.parametrize(("files", "notes"), [({"config/a": "{{cfg.port}}"}, 1), (RELOADS, 0)])
-def test_note_names_the_annotation_for_a_service_that_cannot_reload(new, files, notes):
-    result = new("port = 80", files=files, EXPORTS="port=port")
-    assert result.stderr.count("add the annotation habitat.sh/config-update: rollout") == notes
-    assert "config-update" not in result.stdout

@@ -266,12 +266,11 @@ def test_setting_with_a_dot_in_quotes_gets_no_note(builder: FakeBuilder) -> None
 
 
 def test_lost_and_found_is_removed_only_for_a_plan_that_needs_an_empty_volume(builder: FakeBuilder) -> None:
-    # Without a cluster, the workload may exist, so it gets RunHookWithoutExec instead of a timeout and a rollout.
-    _, spec = pod(generate(builder, "core/mysql", "--storage=1Gi", "--restricted", warnings=1)[0])
+    _, spec = pod(generate(builder, "core/mysql", "--storage=1Gi", "--restricted")[0])
     [cleaner], [service] = spec["initContainers"], spec["containers"]
     assert f"rmdir {cleaner['volumeMounts'][0]['mountPath']}/lost+found" in cleaner["command"][-1]
     assert (cleaner["image"], cleaner["securityContext"]) == (service["image"], service["securityContext"])
-    assert "initContainers" not in pod(generate(builder, "core/mysql", warnings=1)[0])[1]
+    assert "initContainers" not in pod(generate(builder, "core/mysql")[0])[1]
     assert "initContainers" not in pod(generate(builder, "acme/mysql", "--storage=1Gi")[0])[1]
 
 

@@ -13,7 +13,7 @@ CLOSING = f"\nchmod 700 {DATA}"
 
 
 def is_prepared(printed):
-    result = inject(printed.text, "--strict", "--ignore=RunHookWithoutExec")
+    result = inject(printed.text, "--strict")
     assert result.exit_code == 0, result.stderr
     return "SVC_USER" in result.stdout
 

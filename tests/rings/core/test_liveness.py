@@ -32,4 +32,4 @@ def test_time_follows_the_injected_probe_and_the_grace_period(annotations, secon
     ids=["defaults", "own grace period", "long timeout", "the service", "the kernel", "a client of the service"],
 )
 def test_own_probe_counts_only_if_it_needs_a_response_of_the_supervisor(probe, seconds):
-    assert ring_pod(injected({"livenessProbe": probe}, topology="leader")).hang_seconds == seconds
+    assert ring_pod(injected({"livenessProbe": probe}, topology="leader", gateway_auth="none")).hang_seconds == seconds

@@ -123,7 +123,7 @@ def _explanation_json(explanation: Explanation) -> dict[str, Any]:
             {"option": setting.option, "value": setting.value, "source": setting.source}
             for setting in explanation.settings
         ],
-        "shell": shell and {"path": shell.path or None, "known": shell.is_known, "because": shell.evidence.value},
+        "shell": shell and {"path": shell.path or None, "known": bool(shell.path), "because": shell.reason},
         "injected": {part: list(explanation.injected_parts.get(part, ())) for part in PARTS},
         "live": _comparison_json(explanation.comparison) if explanation.comparison else None,
     }

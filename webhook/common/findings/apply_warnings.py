@@ -205,7 +205,7 @@ class ApplyWarning(WarningKind, Enum):
         (
             "The controller does not have the token of `habitat.sh/gateway-auth-secret`, so it cannot query the "
             "Supervisors. A Service that selects the leader has no endpoint, and there are no planned handovers. If "
-            "you need these, replace it with [`habitat.sh/gateway-auth: managed`](security.md#close-the-gateway)."
+            "you need these, remove it, so that the pods get [the managed token](security.md#close-the-gateway)."
         ),
     )
     LEADER_WITH_OWN_KEY = (
@@ -245,10 +245,10 @@ class ApplyWarning(WarningKind, Enum):
     )
     RUN_HOOK_WITHOUT_EXEC = (
         "RunHookWithoutExec",
-        "{package} is killed right after its signal: set habitat.sh/shutdown-timeout to the seconds that it needs",
+        "{package} is killed right after its signal: without the injected preStop script, nothing waits for it",
         (
             "The `run` hook of this public plan has no `exec`, so [only the injected `preStop` "
-            "script](stopping.md) waits for its service."
+            "script](stopping.md) waits for its service. A pod lacks that script if it has its own hook, or no shell."
         ),
     )
     GROUP_DROPPED = (

@@ -131,8 +131,8 @@ class Cause(FindingKind, Enum):
         "The service runs, but the injected startup probe does not pass, so the pod does not become Ready.",
         (
             "If the service listens on 127.0.0.1, configure it to listen on all addresses, because no client can reach "
-            "it either. If it has another port, set habitat.sh/ready-port to that. Only if it has no port, set none, "
-            "together with habitat.sh/gateway-auth: managed, because none turns off a default that closes the gateway."
+            "it either. If it has another port, set habitat.sh/ready-port to that. If it has no port, remove the "
+            "container's ports, or set none."
         ),
     )
     PORT_TAKEN = (
@@ -186,8 +186,12 @@ class Cause(FindingKind, Enum):
     TOKEN_EMPTY = (
         "GatewayTokenEmpty",
         Severity.ERROR,
-        "The Supervisor exits, because an empty token would leave its gateway open.",
-        "Delete the Secret habitat-ring-RING-gateway-token. The controller then creates it with the right token.",
+        "An empty token of the gateway stops the Supervisor. With a space or a line break in it, no probe passes.",
+        (
+            "Store your own token as one word, as in kubectl create secret generic NAME --from-literal=token=WORD, and "
+            "then delete the pod. For the managed token, delete the Secret habitat-ring-RING-gateway-token, which the "
+            "controller creates again."
+        ),
     )
     TOKEN_MISSING = (
         "GatewayTokenMissing",

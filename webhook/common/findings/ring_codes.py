@@ -656,7 +656,7 @@ class RingCode(FindingKind, Enum):
             "not wait for the ring, and its package has an init or reconfigure hook."
         ),
         (
-            'Set habitat.sh/wait-for-ring: "true" on the pod template, so that the new pods start with the values. If '
+            "Restart the workload. Its new pods start with the values, unless habitat.sh/wait-for-ring is false. If "
             "that rollout would stop all pods of the ring at once, move the values into the manifest instead: "
             f"{DOCS_URL}/applied-configuration.md#if-a-pod-does-not-wait"
         ),
@@ -679,8 +679,8 @@ class RingCode(FindingKind, Enum):
             "that bind to a Service cannot start, and a split ring stays split."
         ),
         (
-            "If the Supervisor's args have --http-disable, or --ca-certs with --key and --certs, remove these flags, "
-            "and set habitat.sh/gateway-auth: managed, which keeps the gateway closed to other pods. Otherwise, a "
+            "If the Supervisor's args have --http-disable, or --ca-certs with --key and --certs, remove these flags. "
+            "The managed token then keeps the gateway closed to other pods. Otherwise, a "
             f"NetworkPolicy may reject the connections. See {_NETWORK_POLICY}"
         ),
         Trait.REPLACES_PODS,
@@ -694,7 +694,7 @@ class RingCode(FindingKind, Enum):
         ),
         (
             "With the token, the controller cannot heal the ring, label or hand over leaders, or detect crash loops. "
-            "If you need these, replace habitat.sh/gateway-auth-secret with habitat.sh/gateway-auth: managed."
+            "If you need these, remove habitat.sh/gateway-auth-secret. The pods then get the managed token."
         ),
         Trait.STATUS_ONLY | Trait.REPLACES_PODS,
     )
@@ -714,8 +714,8 @@ class RingCode(FindingKind, Enum):
         Severity.NOTE,
         "Any pod that reaches a Supervisor's HTTP gateway can read configuration that comes from a Secret.",
         (
-            "Unless a NetworkPolicy protects these gateways, annotate their pod templates with "
-            f"habitat.sh/gateway-auth: managed. See {_CLOSE_GATEWAY}"
+            "Unless a NetworkPolicy protects these gateways, remove habitat.sh/gateway-auth: none from their pod "
+            f"templates, namespace, or policy, and replace the pods. See {_CLOSE_GATEWAY}"
         ),
         Trait.REPLACES_PODS,
     )
@@ -723,12 +723,12 @@ class RingCode(FindingKind, Enum):
         "GatewayLeftOpen",
         Severity.NOTE,
         (
-            "The webhook has ignored a default for gateway-auth, because the pod might fail with it. Any pod can read "
-            "this service's configuration from its HTTP gateway."
+            "Version 0.11.0 has ignored a default for gateway-auth, because the pod might fail with it. Any pod can "
+            "read this service's configuration from its HTTP gateway."
         ),
         (
-            "`habitat-webhook explain KIND/NAME` names the conflict. Remove it, or, if the image has /bin/sh and wget, "
-            f"set habitat.sh/gateway-auth: managed on the pod template. See {_CLOSE_GATEWAY}"
+            "If `habitat-webhook explain KIND/NAME` names a conflict, remove it. Then replace the pods. "
+            f"See {_CLOSE_GATEWAY}"
         ),
         Trait.STATUS_ONLY | Trait.REPLACES_PODS,
     )
@@ -917,7 +917,7 @@ class RingCode(FindingKind, Enum):
     CONFIGURATION_OUTDATED = (
         "ConfigurationOutdated",
         Severity.NOTE,
-        "Pods keep the files, or with config-update: rollout the configuration, that they copied when they started.",
+        "Pods keep the configuration and the files that they copied when they started.",
         "Start a rollout.",
         Trait.REPLACES_PODS,
     )

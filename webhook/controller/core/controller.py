@@ -82,10 +82,10 @@ class RingController:
         services = self.watch("services", service.projection, self._on_service, labels="=".join(service.MANAGED_BY))
         self.reconciler = Reconciler(self.context, services, self._notify_features)
         name, check = settings.keyless_rings, settings.key_check
-        self._keyless = KeylessRings(client, namespace, name, check=check, allowed=allowed, log=log)
+        self.keyless = KeylessRings(client, namespace, name, check=check, allowed=allowed, log=log)
         self._threads = [threading.Thread(target=self._work, name=f"ring-{n}", daemon=True) for n in range(WORKERS)]
         self._threads.append(threading.Thread(target=self._tick, name="ring-gauges", daemon=True))
-        self._threads.append(threading.Thread(target=self._keyless.run, name="keyless rings", daemon=True))
+        self._threads.append(threading.Thread(target=self.keyless.run, name="keyless rings", daemon=True))
         metrics.depth.set_function(lambda: len(self.queue))
         metrics.informer_silence.set_function(lambda: time.monotonic() - min(i.last_contact for i in self._informers))
 
@@ -119,7 +119,7 @@ class RingController:
             informer.stop()
         for feature in self.features:
             feature.stop()
-        self._keyless.stop()
+        self.keyless.stop()
         self.reconciler.writer.stop()
         self.context.events.stop()
         for thread in self._threads:
@@ -135,7 +135,7 @@ class RingController:
     def on_started_leading(self) -> None:
         self._on_lease_moved(is_active=True)
         self._leading.set()
-        self._keyless.reset([ring for ring in self._index.rings() if self._runs_without_key(ring)])
+        self.keyless.reset([ring for ring in self._index.rings() if self._runs_without_key(ring)])
         for ring in {*self._index.rings(), *self.reconciler.services.rings()}:
             self.queue.add(ring)
             self._notify_features(ring)
@@ -222,7 +222,7 @@ class RingController:
 
     def _reconcile(self, ring: Ring) -> None:
         try:
-            self._keyless.put(ring, listed=self._runs_without_key(ring))
+            self.keyless.put(ring, listed=self._runs_without_key(ring))
             reconciled = self.reconciler.reconcile(ring)
         except NotLeadingError:
             # A Lease that is renewed late comes back without a call of `on_started_leading`.

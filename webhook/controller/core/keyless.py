@@ -1,6 +1,7 @@
 """List the rings that run without a key in a ConfigMap, so that `serve` gives their new pods none.
 
-Pods with a key and pods without one cannot join each other, so a running ring must stay as it is.
+Pods with a key and pods without one cannot join each other, so a running ring must stay as it is. The same
+ConfigMap lists the groups whose new pods wait for applied values.
 """
 
 import threading
@@ -10,7 +11,7 @@ from collections.abc import Callable, Collection
 from webhook.common.kube.client import ApiError, Client
 from webhook.common.kube.paths import path_to
 from webhook.common.names.rings import Ring
-from webhook.common.objects import keyless
+from webhook.common.objects import applied_groups, keyless
 from webhook.common.runtime.backoff import backoff
 from webhook.common.runtime.log import Log
 
@@ -31,6 +32,7 @@ class KeylessRings:
         self._log = log
         self._lock = threading.Lock()
         self._rings: set[str] = set()
+        self._applied: dict[Ring, set[str]] = {}
         self._due = threading.Event()
         self._stopping = False
 
@@ -47,6 +49,16 @@ class KeylessRings:
                 return
             (self._rings.add if listed else self._rings.discard)(str(ring))
         self._due.set()
+
+    def put_applied(self, ring: Ring, groups: Collection[str]) -> None:
+        """Replace the groups of a ring that have applied values."""
+        entries = {applied_groups.entry(str(ring), group) for group in groups}
+        with self._lock:
+            before = self._applied.pop(ring, set())
+            if entries:
+                self._applied[ring] = entries
+        if entries != before:
+            self._due.set()
 
     def stop(self) -> None:
         """End `run`."""
@@ -66,7 +78,7 @@ class KeylessRings:
         if not self._allowed():  # This is a standby, or its Lease is renewed late.
             return False
         with self._lock:
-            data = keyless.data(self._rings)
+            data = keyless.data(self._rings) | applied_groups.data(set().union(*self._applied.values()))
         try:
             self._client.patch(self._path, {"data": data})
         except ApiError as error:

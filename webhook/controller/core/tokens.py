@@ -1,4 +1,7 @@
-"""Create the Secret with the managed gateway token in every namespace whose pods use it, and know these tokens."""
+"""Create the Secret with the managed gateway token in every namespace whose pods use it, and know these tokens.
+
+Pods from before 0.12.0 get it in advance, so that their successors do not wait for a controller.
+"""
 
 import math
 import time
@@ -61,7 +64,7 @@ class TokenReconciler:
 
     def load(self, ring: Ring, pods: Sequence[RingPod]) -> None:
         """Derive the tokens of these pods. Pass terminating pods, too. Raise ApiError or NotLeadingError."""
-        namespaces = {pod.namespace for pod in pods if pod.gateway.managed_token}
+        namespaces = {pod.namespace for pod in pods if _needs_secret(pod)}
         if not namespaces:
             self._rings.pop(ring, None)
             self._checked.pop(ring, None)
@@ -85,7 +88,7 @@ class TokenReconciler:
             return
         users: dict[str, list[RingPod]] = defaultdict(list)
         for pod in pods:
-            if pod.gateway.managed_token and not pod.terminating_or_finished:
+            if _needs_secret(pod) and not pod.terminating_or_finished:
                 users[pod.namespace].append(pod)
         before = self._checked.get(ring, {})
         checked = self._checked[ring] = {namespace: before.get(namespace, -math.inf) for namespace in users}
@@ -98,5 +101,9 @@ class TokenReconciler:
         name = f"{namespace}/{ring.token_secret_in(namespace)}"
         with secrets.reporting_refusal(self.keys.services, ring, Write.TOKEN, name, pods) as check:
             if not secrets.exists(self.context, tokens.dry_run_secret(ring, namespace)):
-                check.is_needed = True
+                check.is_needed = any(pod.gateway.managed_token for pod in pods)
                 secrets.create(self.context, tokens.secret(ring, namespace, token))
+
+
+def _needs_secret(pod: RingPod) -> bool:
+    return pod.gateway.managed_token or pod.gateway.is_open_by_default

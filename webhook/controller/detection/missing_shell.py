@@ -19,8 +19,8 @@ from webhook.rings.core.pods import Owner
 
 CAUSE = "the image has no /bin/sh, which the injected startup probe needs"
 ADVICE = (
-    f"Add /bin/sh, wget, and sleep to the image. If its gateway may stay open, you can instead set {PREFIX}ready-port "
-    f"to the service's port, and {PREFIX}gateway-auth: none."
+    "Add /bin/sh to the image. If any pod may read its configuration, you can instead set command: [hab, sup, run, "
+    f"ORIGIN/NAME], with {PREFIX}entrypoint: custom and {PREFIX}gateway-auth: none."
 )
 NOTE = f"Pods never become Ready: {CAUSE}. {ADVICE}"
 

@@ -1,5 +1,6 @@
 """Publish what the rounds find on each ring's Service, or remove that if no rounds run."""
 
+from webhook.common.names.rings import Ring
 from webhook.controller.core.controller import RingController
 from webhook.controller.core.feature import Feature
 from webhook.controller.core.reconciliation import Reconciliation
@@ -15,10 +16,19 @@ class Healing(Feature):
         self.states = StateReconciler(core.reconciler.services, rounds.keys, metrics, rounds.request)
         self.crash_looping, self.not_listening = self.states.crash_looping, self.states.not_listening
         rounds.listeners.append(self.states.on_round)
-        core.reconciler.added.last.append(self.states.reconcile)
+        core.reconciler.added.last.extend((self.states.reconcile, lambda run: self._list_applied(run.ring)))
+        self._core = core
 
     def clear(self) -> None:
         self.states.clear()
+
+    def on_lease_moved(self, *, is_active: bool) -> None:
+        """Restore the list before its first write, because a drain replaces pods while the controller moves."""
+        for ring in self._core.reconciler.services.rings() if is_active else ():
+            self._list_applied(ring)
+
+    def _list_applied(self, ring: Ring) -> None:
+        self._core.keyless.put_applied(ring, [summary.group for summary in self.states.health(ring).applied])
 
 
 class HealingOff(Feature):

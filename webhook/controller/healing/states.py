@@ -112,6 +112,11 @@ class StateReconciler:
         """Return the Ready pods that refuse connections, unlike earlier pods of their workload. Any thread may call."""
         return [pod for summary in list(self._summaries.values()) for pod in summary.not_listening]
 
+    def health(self, ring: Ring) -> RingHealth:
+        """Return the result of the ring's last round, even if an earlier controller has run that."""
+        summary = self._summaries.get(ring)
+        return summary.health if summary else _stored_health(self.services.cached(ring))
+
     def state(self, ring: Ring) -> str | None:
         """Return the JSON of the ring's health, or None while it is unknown."""
         summary = self._summaries.get(ring)

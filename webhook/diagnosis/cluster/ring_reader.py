@@ -195,7 +195,7 @@ class RingReader:
         return frozenset(secret for secret in checked if self._exists("secrets", *secret) is False)
 
     def _unusable_variables(self, pods: Iterable[ObservedPod]) -> dict[str, list[UnreadyReason]]:
-        """Judge the variables of habitat.sh/config-from-env, as far as the user may read them. No value is kept."""
+        """Judge tokens and the variables of config-from-env, as far as the user may read them. No value is kept."""
 
         @cache
         def find(namespace: str, kind: str, name: str) -> Values | None:
@@ -211,7 +211,7 @@ class RingReader:
         return {
             pod.uid: list(safeguards.variables.problems(partial(find, pod.namespace)))
             for pod, _, safeguards in pods
-            if safeguards and safeguards.variables.needed and not pod.terminating_or_finished
+            if safeguards and not pod.terminating_or_finished
         }
 
     def _update_strategies(self, pods: Iterable[RingPod]) -> Strategies:

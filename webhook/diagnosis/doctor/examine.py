@@ -18,6 +18,7 @@ from webhook.common.runtime.build import is_same_build, version_text
 from webhook.common.text import closest_match, join_names, quote_value
 from webhook.controller.detection.slipped_through import has_slipped_through, is_live, requests_injection
 from webhook.diagnosis.check.dry_run import DryRunResult
+from webhook.diagnosis.doctor import changed_defaults
 from webhook.diagnosis.doctor.policy_preview import PolicyPreview
 from webhook.diagnosis.erased_files import may_bypass_volume, restart_erases_files
 from webhook.diagnosis.explain.entries import WebhookEntry
@@ -28,6 +29,7 @@ from webhook.diagnosis.explain.explanation import (
     compare_with_new_injection,
     explain,
     injected_today,
+    outcome_today,
 )
 from webhook.diagnosis.explain.installation_context import InstallationContext
 from webhook.diagnosis.explain.matching import Match
@@ -73,6 +75,7 @@ class Examiner:
         self._namespaces = namespaces
         self._dry_run = dry_run
         self._injects_like_webhook = injects_like_webhook
+        self._has_old_webhook = record.has_old_defaults(dry_run.webhook_version)
         self._pods_by_finding: dict[Finding, list[str]] = {}
         self._refusals_of_pods: dict[tuple[str, str], dict[str, set[Finding]]] = {}
         """What the policy would refuse in live pods, by namespace and "Kind/name", and then by revision."""
@@ -119,9 +122,11 @@ class Examiner:
             by_revision[revision].add(finding)
         if restart_erases_files(pod):
             self._report_erased_files(pod, workload)
+        has_changed_defaults = self._report_changed_defaults(typed, workload)
         if diagnosis := self._diagnose_pod(typed, namespace):
             code, message = diagnosis
-            if not (code is DoctorCode.OTHER_VERSION and restart_erases_files(pod)):  # It would advise no action.
+            needs_attention = has_changed_defaults or restart_erases_files(pod)
+            if not (code is DoctorCode.OTHER_VERSION and needs_attention):  # It would advise no action.
                 self._add(code, message, str(workload), namespace).append(str(metadata["name"]))
             if code in FIXED_BY_RESTART:
                 target = self.restart_targets.setdefault((namespace, str(workload)), RestartTarget(workload))
@@ -144,8 +149,8 @@ class Examiner:
         self._find_unread_labels(workload.template or {}, workload.value, label, namespace)
         for name, path in workload.misplaced_annotations().items():
             self._add(DoctorCode.MISPLACED_ANNOTATION, f"{name} has no effect in {path}", label, namespace)
-        if self._new_pods_are_refused(resource, workload, namespace) and not self._has_refused_pods(label, namespace):
-            self._add(DoctorCode.REFUSED, "the webhook refuses its new pods", label, namespace)
+        if workload.pod and not _is_finished(workload.value) and not self._is_skipped(workload.pod, namespace):
+            self._examine_new_pods(Subject.from_object(workload, resource, namespace), label)
         if workload.pod and not _is_finished(workload.value):
             for message in self._preview_policy(Subject.from_object(workload, resource, namespace)):
                 self._add(DoctorCode.POLICY_WOULD_REFUSE, message, label, namespace)
@@ -247,12 +252,31 @@ class Examiner:
             return DoctorCode.SLIPPED_THROUGH, "not injected"
         return None
 
-    def _new_pods_are_refused(self, resource: Resource, workload: KubeObject, namespace: str) -> bool:
-        """Return whether a workload may still create pods, and the webhook would refuse them."""
-        if not workload.pod or _is_idle(workload.value) or self._is_skipped(workload.pod, namespace):
+    def _examine_new_pods(self, subject: Subject, label: str) -> None:
+        """Report a workload whose new pods the webhook refuses, or whose pods an upgrade would change."""
+        explanation, namespace = self._explain(subject), subject.namespace
+        is_refused = explanation.result is Result.REFUSED and bool(explanation.outcome.problems)
+        is_sent = any(verdict.match is not Match.NOT_SENT for verdict in explanation.verdicts)
+        if (
+            self._has_old_webhook
+            and is_sent
+            and (change := changed_defaults.describe(subject.template, explanation.outcome))
+        ):
+            self._add(*change, label, namespace)
+        elif is_refused and not _is_idle(subject.object) and not self._has_refused_pods(label, namespace):
+            self._add(DoctorCode.REFUSED, "the webhook refuses its new pods", label, namespace)
+
+    def _report_changed_defaults(self, pod: dict[str, Any], workload: Workload) -> bool:
+        """Report a pod with the earlier defaults whose successor would differ, and return whether it is one."""
+        injection = record.read(annotations_of(pod))
+        if injection is None or not record.has_old_defaults(injection.version):
             return False
-        explanation = self._explain(Subject.from_object(workload, resource, namespace))
-        return explanation.result is Result.REFUSED and bool(explanation.outcome.problems)
+        outcome = outcome_today(pod, self._context(pod, workload.namespace))
+        # After the upgrade, a refusal is an ordinary one.
+        change = changed_defaults.describe(pod, outcome) if self._has_old_webhook or not outcome.problems else None
+        if change:
+            self._add(*change, str(workload), workload.namespace).append(str(pod["metadata"]["name"]))
+        return change is not None
 
     def _has_refused_pods(self, label: str, namespace: str) -> bool:
         return any(

@@ -219,14 +219,17 @@ def explain(
 
 def compare_with_new_injection(stored_pod: Pod, context: InjectionContext) -> PodComparison:
     """Compare a pod from the API server with what the engine would make of it today."""
-    pod = _without_controller_writes(stored_pod)
-    return _compare(pod, _run_engine(pod, replace(context, pod_exists=True)))
+    return _compare(stored_pod, outcome_today(stored_pod, context))
+
+
+def outcome_today(stored_pod: Pod, context: InjectionContext) -> Outcome:
+    """Return the outcome of the engine for a pod from the API server."""
+    return _run_engine(_without_controller_writes(stored_pod), replace(context, pod_exists=True))
 
 
 def injected_today(stored_pod: Pod, context: InjectionContext) -> Pod:
     """Return what the engine would make of a pod from the API server today."""
-    pod = _without_controller_writes(stored_pod)
-    return apply(pod, _run_engine(pod, replace(context, pod_exists=True)).operations)
+    return apply(_without_controller_writes(stored_pod), outcome_today(stored_pod, context).operations)
 
 
 def effective_settings(spec: SupervisorSpec) -> list[Setting]:

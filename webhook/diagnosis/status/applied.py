@@ -4,7 +4,6 @@ from collections.abc import Iterator, Sequence
 
 from webhook.common.findings.model import Finding
 from webhook.common.findings.ring_codes import RingCode
-from webhook.common.names.keys import PREFIX
 from webhook.common.text import join_names, pluralize
 from webhook.diagnosis.status.facts import RingFacts
 from webhook.rings.core.pods import RingPod, full_name, short_name
@@ -20,16 +19,11 @@ def check_applied(facts: RingFacts) -> Iterator[Finding]:
         if not pods:
             continue
         early = [pod for pod in pods if not (pod.waits_for_ring or pod.has_leader_topology)]
-        lacking = list(_check_early_pods(early, health.without_values.get(group, NameSample()), facts))
-        yield from lacking
+        yield from _check_early_pods(early, health.without_values.get(group, NameSample()), facts)
         stored = ["values from hab config apply"] if has_values else []
         stored += [f"{pluralize(files, 'file')} from hab file upload"] if files else []
         message = f"{group} has {' and '.join(stored)}; these override the manifest, and end with the ring's last pod"
         risks = []
-        if early and not lacking:
-            workloads = join_names(sorted({pod.workload.argument for pod in early}))
-            cure = f'set {PREFIX}wait-for-ring: "true" on the pod template'
-            risks.append(f"New pods of {workloads} can start without them, and may never read them: {cure}.")
         safeguards = facts.cluster.evidence.safeguards
         if all(pod.uid in safeguards and safeguards[pod.uid].loses_applied_in_restart for pod in pods):
             cure = "mount an emptyDir with medium: Memory at /dev/shm"
@@ -50,6 +44,6 @@ def _check_early_pods(early: Sequence[RingPod], reported: NameSample, facts: Rin
     workloads = join_names(sorted({pod.workload.argument for pod in pods}))
     message = (
         f"{format_names(reported)}: the service may run without the values from hab config apply, because the pods of "
-        f"{workloads} do not wait for their ring, and the package's hooks can miss a value"
+        f"{workloads} did not wait for their ring, and the package's hooks can miss a value"
     )
     yield Finding(RingCode.MAY_LACK_APPLIED_VALUES, message, tuple(map(full_name, pods)))

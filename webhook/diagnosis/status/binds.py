@@ -14,7 +14,7 @@ from webhook.common.text import join_names
 from webhook.diagnosis.status.facts import RingFacts
 from webhook.diagnosis.status.report import RingStatus
 from webhook.inject.annotations.binds import ServiceBind
-from webhook.inject.lifecycle import STOP_SECONDS
+from webhook.inject.lifecycle import DEFAULT_GRACE_SECONDS
 from webhook.rings.binds.bound_services import BoundService
 from webhook.rings.binds.offers import find_fault
 from webhook.rings.binds.serving import versions
@@ -65,7 +65,7 @@ def check_bound_groups(facts: RingFacts) -> Iterator[Finding]:
             message = f"{facts.names(bound)}: the members of {group} are the pods of {join_names(names)}"
             yield Finding(RingCode.BOUND_GROUP_HAS_VERSIONS, message, tuple(map(full_name, bound)))
         seconds = max((safeguards[pod.uid].stop_seconds for pod in providers[group]), default=0)
-        if seconds > STOP_SECONDS:
+        if seconds > DEFAULT_GRACE_SECONDS:
             message = f"{facts.names(bound)}: a stopping pod of {group} stays in members for up to {seconds} s"
             yield Finding(RingCode.BOUND_GROUP_DRAINS, message, tuple(map(full_name, bound)))
 

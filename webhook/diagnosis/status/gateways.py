@@ -13,20 +13,14 @@ from webhook.common.text import join_names
 from webhook.diagnosis.status.services import Evidence, workload_names
 from webhook.rings.core.pods import RingPod, full_name
 
-_WITHOUT_RING = (
-    "Unless a NetworkPolicy protects the gateway, name a Secret with the key token in habitat.sh/gateway-auth-secret."
-)
-
 
 def ignored_defaults(pods: Sequence[RingPod], evidence: Evidence, name: Callable[[RingPod], str]) -> Iterator[Finding]:
     """Yield a note for the pods whose gateway a default would have closed."""
     known = ((pod, evidence.safeguards[pod.uid]) for pod in pods if pod.uid in evidence.safeguards)
     affected = [pod for pod, guards in known if guards.has_open_gateway and guards.ignores_gateway_default]
-    for in_ring in (True, False):
-        if alike := [pod for pod in affected if bool(pod.ring) is in_ring]:
-            message = f"{join_names(list(map(name, alike)))}: the gateway is open, because its default was ignored"
-            advice = "" if in_ring else _WITHOUT_RING
-            yield Finding(RingCode.GATEWAY_LEFT_OPEN, message, tuple(map(full_name, alike)), advice=advice)
+    if affected:
+        message = f"{join_names(list(map(name, affected)))}: the gateway is open, because its default was ignored"
+        yield Finding(RingCode.GATEWAY_LEFT_OPEN, message, tuple(map(full_name, affected)))
 
 
 def exposed_secrets(pods: Sequence[RingPod], evidence: Evidence, namespace: str | None) -> Iterator[Finding]:
@@ -55,7 +49,7 @@ def exposed_secrets(pods: Sequence[RingPod], evidence: Evidence, namespace: str 
         else:
             continue
         affected = tuple(map(full_name, direct or members))
-        yield Finding(RingCode.SECRET_EXPOSED, message, affected, advice="" if namespace else _WITHOUT_RING)
+        yield Finding(RingCode.SECRET_EXPOSED, message, affected)
 
 
 def _owners(pods: Sequence[RingPod], namespace: str | None) -> str:

@@ -18,7 +18,7 @@ _REPLACE = "replace the pod, if an earlier version has injected it"
 _RAISE_LIMIT = "raise the limit on storage to four times their size"
 _NO_SHELL = (
     "it needs /bin/sh; add that to the image, or set command: [hab, sup, run, ORIGIN/NAME] with "
-    "habitat.sh/entrypoint: custom, which leaves the gateway open"
+    "habitat.sh/entrypoint: custom and habitat.sh/gateway-auth: none, which leaves the gateway open"
 )
 
 Fields = Mapping[str, Any]

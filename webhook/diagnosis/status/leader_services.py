@@ -37,7 +37,7 @@ def _obstacle(pod: RingPod, ring_services: Mapping[Ring, RingService], now: floa
     if pod.ring is None:
         return "are in no ring of the controller", "Set habitat.sh/discovery: managed, and remove habitat.sh/peer."
     if pod.gateway.has_token and not pod.gateway.managed_token:
-        return "have a gateway token that the controller lacks", "Replace it with habitat.sh/gateway-auth: managed."
+        return "have a gateway token that the controller lacks", "Remove it, so that they get the managed token."
     is_unreported = pod.ring in ring_services and not service.ring_state(ring_services[pod.ring])
     if is_unreported and now - (pod.running_since or now) > _REPORT_SECONDS:
         return "are not queried by the controller", "Check that it runs, with the Helm value rings.gossip: managed."

@@ -300,6 +300,12 @@ def explain_startup_probe(
         if is_overdue:
             return UnreadyReason(Cause.STARTUP_PROBE, message)
         return UnreadyReason(Cause.NOT_READY, f"{message} yet")
+    if safeguards.optional_ports and is_overdue and not safeguards.protection.elects_leader:
+        declared = join_names([str(port) for port in safeguards.optional_ports])
+        message = (
+            f"the service runs, but listens on no port that other pods can reach; its container declares {declared}"
+        )
+        return UnreadyReason(Cause.STARTUP_PROBE, message)
     if safeguards.optional_ports is not None and is_overdue:
         message = "the service runs, but the script of habitat.sh/ready-port: auto fails; the image may have no /bin/sh"
         return UnreadyReason(Cause.STARTUP_PROBE, message, advice=missing_shell.ADVICE)
@@ -307,7 +313,7 @@ def explain_startup_probe(
         ports = join_names([str(port) for port in safeguards.optional_ports])
         message = (
             f"the service runs, and becomes Ready when it listens on {ports}, or after {OPTIONAL_PORT_SECONDS} "
-            "seconds; habitat.sh/ready-port selects one port"
+            "seconds on another port; habitat.sh/ready-port selects one port"
         )
         return UnreadyReason(Cause.NOT_READY, message)
     return reason

@@ -65,6 +65,7 @@ class ComplianceChecker:
         collector: ProblemCollector,
         *,
         can_mask: bool = True,
+        has_managed_token: bool = False,
     ) -> None:
         values, self.sources, service = stated
         self.can_mask = can_mask
@@ -80,7 +81,7 @@ class ComplianceChecker:
         self.env_from_variables: dict[str, list[str]] = {}
         """The variables that only `envFrom` could set, by option."""
         variables = dict(_VARIABLES)
-        if options.gateway_auth == "managed":  # The managed token occupies the variable.
+        if has_managed_token:  # It occupies the variable.
             del variables["gateway-auth-secret"]
         if service is not None:
             variables["config"] = (config_variable(service),)

@@ -176,7 +176,7 @@ def _check_service_binds(
         collector.add_problem(key, what, "bind to a service group, or use discovery managed or dns")
     if options.gateway_auth_secret:
         what = "the controller delivers binds to Services, and cannot open a gateway with gateway-auth-secret"
-        collector.add_problem(key, what, f"bind to a service group, or set {PREFIX}gateway-auth: managed instead")
+        collector.add_problem(key, what, f"bind to a service group, or remove {PREFIX}gateway-auth-secret")
     if len(binds) > MAX_SERVICE_BINDS:
         what = f"{len(binds)} binds name a Service, and at most {MAX_SERVICE_BINDS} are allowed"
         collector.add_problem(key, what, "remove some")

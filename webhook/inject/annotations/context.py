@@ -5,7 +5,7 @@ from dataclasses import dataclass, field, replace
 
 from webhook import __version__
 from webhook.common.findings.links import DOCS_URL
-from webhook.inject.annotations.demands import Demand
+from webhook.inject.annotations.demands import Action, Demand
 
 POD, ARGS, ENV, BUILT_IN = "pod", "args", "env", "built-in"
 """The sources of a value, other than policy rules and namespaces.
@@ -95,6 +95,10 @@ class Rules:
         """Whether a pod can violate these rules."""
         return bool(self.forced or self.demands)
 
+    def forbids(self, option: str, value: object) -> bool:
+        """Return whether an enforced rule refuses a value of an option."""
+        return any(demand.action is Action.ENFORCE and demand.refuses(option, value) for demand in self.demands)
+
     def with_defaults(self, layer: Layer) -> Rules:
         """Return the rules with one more layer of defaults, which takes precedence over the other defaults."""
         return replace(self, defaults=(layer, *self.defaults))
@@ -122,6 +126,9 @@ class InjectionContext:
 
     keyless_rings: frozenset[str] = frozenset()
     """The rings that run without a key, each as "name.namespace". Their new pods must not get one."""
+
+    applied_groups: frozenset[str] = frozenset()
+    """The entries of `common/objects/applied_groups.py`. The new pods of these groups wait for their ring."""
 
     pod_exists: bool = False
     """Whether the pod was created earlier. What Kubernetes lets others change in it since then is left alone."""

@@ -120,5 +120,8 @@ CONFLICTING_FLAGS = (
 
 PEERS_DIRECTORY = "/habitat"
 
+UNPROBED_FLAGS = {"--http-disable": "turns off the gateway", "--ca-certs": "requires client certificates"}
+"""The flags with which no probe can query the gateway, and why."""
+
 PEERS_FILE = "/habitat/peers"
 """The value that the webhook gives to `--peer-watch-file`. The file is in an injected volume."""

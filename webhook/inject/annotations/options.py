@@ -246,7 +246,7 @@ class Options:
     )
     config_secret: str | None = option(
         kinds.OBJECT,
-        "A Secret whose key `user.toml` holds the configuration. By default, changes reach running services.",
+        "A Secret whose key `user.toml` holds the configuration. By default, changes reach only new pods.",
         becomes="directory mount at /hab/user/<service>/config",
         example="redis-config",
         since="0.1",
@@ -254,7 +254,7 @@ class Options:
     )
     config_map: str | None = option(
         kinds.OBJECT,
-        "A ConfigMap whose key `user.toml` holds the configuration. By default, changes reach running services.",
+        "A ConfigMap whose key `user.toml` holds the configuration. By default, changes reach only new pods.",
         becomes="directory mount at /hab/user/<service>/config",
         example="redis-config",
         since="0.1",
@@ -270,11 +270,12 @@ class Options:
     )
     config_update: str = option(
         kinds.choice("live", "rollout"),
-        "How a change of `config-secret` or `config-map` takes effect. live: it reaches running services. rollout: a "
-        "pod keeps the configuration and the files with which it started, so a mistake stops at the first new pod.",
+        "How a change of `config-secret` or `config-map` takes effect. rollout: a pod keeps the configuration and the "
+        "files with which it started, so a mistake stops at the first new pod. live: it reaches running services. "
+        "A pod without a shell cannot make its copy, so it gets live by default.",
         becomes="init container that copies user.toml to /hab/user/<service>/config",
-        example="rollout",
-        default="live",
+        example="live",
+        default="rollout",
         since="0.2",
     )
     data_claim: str | None = option(
@@ -332,7 +333,8 @@ class Options:
     wait_for_ring: str = option(
         kinds.choice("true", "false"),
         "true: the service starts only when its Supervisor has the values of `hab config apply`, the files of "
-        "`hab file upload`, and the running members of its group, or after 30 seconds.",
+        "`hab file upload`, and the running members of its group, or after 30 seconds. Unset: only the pods of "
+        "a group with such values or files wait.",
         becomes="a script that runs before the Supervisor",
         example="true",
         default="false",
@@ -390,7 +392,8 @@ class Options:
     ready_port: str = option(
         kinds.READY_PORT,
         "The port that must accept connections before the pod is Ready, however long that takes. auto: all TCP ports "
-        "that the container declares, for up to 30 seconds. none: only the Supervisor's health decides.",
+        "that the container declares, or after 30 seconds, any port that other pods can reach. none: only the "
+        "Supervisor's health decides.",
         becomes="startupProbe",
         example="8080",
         default="auto",
@@ -408,18 +411,19 @@ class Options:
     )
     gateway_auth: str = option(
         kinds.choice("managed", "none"),
-        "managed: the HTTP gateway, which shows the configuration with its passwords, requires a token that the "
-        "controller creates and uses. The probes send it, so the image needs `/bin/sh`, `wget`, and `sleep`.",
+        "managed: other pods cannot read the HTTP gateway, which shows the configuration with its passwords. It "
+        "requires a token that the controller creates, or listens on loopback with the discovery external or none. "
+        "The probes then need a shell. none: any pod can read it.",
         becomes="env HAB_SUP_GATEWAY_AUTH_TOKEN, probes",
-        example="managed",
-        default="none",
+        example="none",
+        default="managed",
         off_value="none",
         since="0.2",
     )
     gateway_auth_secret: str | None = option(
         kinds.OBJECT,
         "A Secret whose key `token` protects the HTTP gateway. The probes send it. The controller cannot, so prefer "
-        "`gateway-auth`.",
+        "the managed token.",
         example="gateway-token",
         since="0.1",
         secret=SecretEnv("HAB_SUP_GATEWAY_AUTH_TOKEN", "token"),
@@ -435,8 +439,8 @@ class Options:
     shutdown_timeout: int | None = option(
         kinds.SECONDS,
         "Seconds that the service gets to stop after its package's signal, in a restart and when its pod stops. The "
-        "pod's grace period also limits the latter. Unset: 8, unless the package names a time for restarts, or the "
-        "pod has a grace period above 30.",
+        "pod's grace period also limits the latter. Unset: a stopping pod gives it the grace period, and a restart "
+        "8 seconds, or the time that the package names.",
         example="8",
         since="0.1",
         flag=Flag("--shutdown-timeout"),

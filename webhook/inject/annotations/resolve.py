@@ -15,15 +15,15 @@ from webhook.inject.annotations.compliance import ComplianceChecker, StatedValue
 from webhook.inject.annotations.consistency import check_consistency
 from webhook.inject.annotations.container import DISCOVERY_BY_FLAG, ContainerSettings
 from webhook.inject.annotations.context import ARGS, BUILT_IN, POD, InjectionContext
-from webhook.inject.annotations.demands import MAYBE_MISSING, NOT_IN_POD, Action
-from webhook.inject.annotations.flags import PEERS_FILE
+from webhook.inject.annotations.demands import MAYBE_MISSING, NOT_IN_POD
+from webhook.inject.annotations.flags import PEERS_FILE, UNPROBED_FLAGS
 from webhook.inject.annotations.kinds import SERVICE
 from webhook.inject.annotations.layers import apply_layer
 from webhook.inject.annotations.options import BY_NAME, Options
 from webhook.inject.annotations.overrides import FIELD_BY_FLAG, ContainerOverrides
 from webhook.inject.annotations.peerless import needs_for_peers
 from webhook.inject.annotations.problems import ProblemCollector
-from webhook.inject.annotations.spec import KEY_CACHE, RING_DISCOVERY, SupervisorSpec
+from webhook.inject.annotations.spec import GATEWAY_TOKEN_VARIABLE, KEY_CACHE, RING_DISCOVERY, Gateway, SupervisorSpec
 from webhook.inject.annotations.variables import is_unresolved
 
 Forced = dict[str, tuple[str, Any]]
@@ -69,17 +69,24 @@ class _Resolver:
         if self.values.get("discovery") == "services" and "discovery" not in forced:
             self._keep_members_in_ring()
         self._resolve_ring()
+        self._avoid_forbidden_defaults()
         values = self.values if self._keeps_ring_key() else self.values | {"ring_key": "none"}
         options = Options.from_values(values)
         check_consistency(options, service, self.sources, self.container, self.collector)
+        gateway = self._resolve_gateway(
+            options, is_stated="gateway_auth" in forced or self.sources.get("gateway_auth") == POD
+        )
         masked_variables: tuple[str, ...] = ()
         if self.context.rules.has_conditions:
-            checker = ComplianceChecker(self._stated_values(values, service), options, self.container, self.collector)
+            stated, has_token = self._stated_values(values, service), gateway is Gateway.MANAGED_TOKEN
+            checker = ComplianceChecker(stated, options, self.container, self.collector, has_managed_token=has_token)
             masked_variables = checker.check(forced, self.context.rules.demands, self.context.namespace)
         if self.collector.problems or service is None:
             return None
         http_host, command, ipv6 = self.overrides.http_host, self.container.command, self.context.settings.ipv6
-        return SupervisorSpec(options, self.sources, service, http_host, command, masked_variables, ipv6)
+        return SupervisorSpec(
+            options, self.sources, service, http_host, command, gateway, forced, masked_variables, ipv6
+        )
 
     def run_uninjected(self, annotations: Mapping[str, Any]) -> tuple[StatedValues, Forced]:
         forced = self._apply_layers(annotations)
@@ -94,7 +101,7 @@ class _Resolver:
         for flag in sorted(self.container.command.wrapper_flags.intersection(DISCOVERY_BY_FLAG)):
             self.values["discovery"], self.sources["discovery"] = DISCOVERY_BY_FLAG[flag], ARGS
         self._resolve_discovery()
-        return self._stated_values(self.values | {"ring_key": "none"}, service), forced
+        return self._stated_values(self.values | {"ring_key": "none", "gateway_auth": "none"}, service), forced
 
     def _apply_layers(self, annotations: Mapping[str, Any]) -> Forced:
         """Apply forced values, annotations and defaults."""
@@ -215,6 +222,25 @@ class _Resolver:
         if self.sources["discovery"] != POD and any(needs_for_peers(Options.from_values(self.values), self.container)):
             del self.values["discovery"], self.sources["discovery"]
 
+    def _avoid_forbidden_defaults(self) -> None:
+        """Take the other value of an option whose built-in default a rule forbids. A default never makes a pod fail."""
+        for option, other in ((BY_NAME["gateway-auth"], "none"), (BY_NAME["config-update"], "live")):
+            if option.field not in self.values and self.context.rules.forbids(option.name, option.default):
+                self.values[option.field], self.sources[option.field] = other, BUILT_IN
+
+    def _resolve_gateway(self, options: Options, *, is_stated: bool) -> Gateway:
+        """Return what closes the gateway. A default leaves alone a gateway that the pod closes by itself."""
+        is_managed = options.gateway_auth == "managed"
+        by_webhook = Gateway.MANAGED_TOKEN if options.discovery in RING_DISCOVERY else Gateway.LOOPBACK
+        if is_managed and is_stated and by_webhook is Gateway.MANAGED_TOKEN:
+            return by_webhook
+        if options.gateway_auth_secret or GATEWAY_TOKEN_VARIABLE in self.container.env:
+            return Gateway.OWN_TOKEN
+        is_local = self.overrides.http_host.startswith(("127.", "[::1]"))
+        if is_local or not self.container.command.flags.keys().isdisjoint(UNPROBED_FLAGS):
+            return Gateway.OWN_FLAGS
+        return by_webhook if is_managed else Gateway.NOTHING
+
     def _keeps_ring_key(self) -> bool:
         """Return whether the option `ring-key` applies.
 
@@ -238,9 +264,7 @@ class _Resolver:
         if not self.context.keyless_rings:
             return False
         ring = Ring.from_label(self.values.get("ring", BY_NAME["ring"].default), self.context.namespace)
-        enforced = (demand for demand in self.context.rules.demands if demand.action is Action.ENFORCE)
-        required = (demand.refuses("ring-key", "none") for demand in enforced)
-        if str(ring) not in self.context.keyless_rings or any(required):
+        if str(ring) not in self.context.keyless_rings or self.context.rules.forbids("ring-key", "none"):
             return False
         self.collector.warn(PodWarning.RING_RUNS_WITHOUT_KEY, ring=ring.name)
         return True

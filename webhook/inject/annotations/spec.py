@@ -1,7 +1,8 @@
 """The resolved settings of a pod's Supervisor, which `resolve.py` builds and `webhook.inject` turns into a patch."""
 
 import hashlib
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
+from enum import Enum, auto
 from itertools import combinations
 from typing import NamedTuple
 
@@ -9,7 +10,7 @@ import orjson
 
 from webhook.inject.annotations.binds import ServiceBind, service_binds
 from webhook.inject.annotations.command_line import CommandLine
-from webhook.inject.annotations.context import ARGS
+from webhook.inject.annotations.context import ARGS, POD
 from webhook.inject.annotations.declaration import FIRST_VERSION
 from webhook.inject.annotations.options import FLAG_OPTIONS, Options
 
@@ -18,6 +19,28 @@ RING_DISCOVERY = frozenset({"managed", "services", "dns"})
 
 KEY_CACHE = "/hab/cache/keys"
 """The directory to which the Supervisor writes the ring key."""
+
+GATEWAY_TOKEN_VARIABLE = "HAB_SUP_GATEWAY_AUTH_TOKEN"  # noqa: S105 -- the name of a variable
+
+
+class Gateway(Enum):
+    """What keeps other pods away from the Supervisor's HTTP gateway."""
+
+    MANAGED_TOKEN = auto()
+    LOOPBACK = auto()
+    """No controller queries a pod outside our rings, so the webhook lets its gateway listen on loopback."""
+    OWN_TOKEN = auto()
+    OWN_FLAGS = auto()
+    """The container turns the gateway off, requires client certificates, or lets it listen on loopback."""
+    NOTHING = auto()
+
+    @property
+    def is_closed_by_webhook(self) -> bool:
+        return self in (Gateway.MANAGED_TOKEN, Gateway.LOOPBACK)
+
+    @property
+    def has_token(self) -> bool:
+        return self in (Gateway.MANAGED_TOKEN, Gateway.OWN_TOKEN)
 
 
 class SupervisorSpec(NamedTuple):
@@ -36,11 +59,23 @@ class SupervisorSpec(NamedTuple):
     command: CommandLine
     """The user's own args."""
 
+    gateway: Gateway
+
+    forced: Collection[str] = ()
+    """The fields that a policy forces."""
+
     masked_variables: tuple[str, ...] = ()
     """The variables that `envFrom` must not set, because a policy limits their values."""
 
     ipv6: bool = False
     """The value of `EngineSettings.ipv6`."""
+
+    has_applied_values: bool = False
+    """Whether its group has values that only its ring stores, and nothing forbids waiting for them."""
+
+    @property
+    def waits_for_ring(self) -> bool:
+        return self.options.wait_for_ring == "true" or self.has_applied_values
 
     @property
     def in_ring(self) -> bool:
@@ -55,7 +90,11 @@ class SupervisorSpec(NamedTuple):
     @property
     def has_managed_token(self) -> bool:
         """Whether the gateway requires the token that the controller creates."""
-        return self.options.gateway_auth == "managed"
+        return self.gateway is Gateway.MANAGED_TOKEN
+
+    def states(self, field: str) -> bool:
+        """Return whether the pod's own annotation, or a policy's `force`, has set a field. A default may not fit."""
+        return self.sources.get(field) == POD or field in self.forced
 
     @property
     def group_path(self) -> str:

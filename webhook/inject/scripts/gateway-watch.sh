@@ -1,4 +1,4 @@
-# The rest of the readiness probe of a gateway with a token. It asks for the service's health about once a second, and
+# The rest of the readiness probe of a closed gateway. It asks for the service's health about once a second, and
 # fails as soon as a request does. Starting a command in a container costs 40 to 70 ms of CPU time, and wget far less,
 # so one run watches a healthy service for 30 s.
 

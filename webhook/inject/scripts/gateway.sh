@@ -7,4 +7,4 @@ unset http_proxy https_proxy
 # The Supervisor's package depends on BusyBox, so an image has its wget even if that is not on the PATH.
 for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
 
-# gateway-once.sh follows, or in the readiness probe of a gateway with a token, gateway-watch.sh.
+# gateway-once.sh follows, or in the readiness probe, gateway-watch.sh.

@@ -1,4 +1,4 @@
-# A step of launch.sh, for a pod with habitat.sh/wait-for-ring. The Supervisor joins its ring at once, but its service
+# A step of launch.sh, for a pod that waits for its ring. The Supervisor joins its ring at once, but its service
 # stays down until the census has the members that the controller has listed. Their rumors never arrive before the
 # group's configuration and files (testbed/supervisor.md#applied-configuration).
 #

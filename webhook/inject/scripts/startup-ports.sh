@@ -1,13 +1,6 @@
-# The end of the startup probe of a container with TCP ports. It fails until the service listens on all of them. It
-# opens no connection, which the proxy of a service mesh would accept in the service's place.
+# The end of the startup probe of a container with TCP ports. It fails until the service listens on all of them.
 
-# State 0A is TCP_LISTEN, ports are hexadecimal, and the listening sockets come first (Linux,
-# Documentation/networking/proc_net_tcp.rst). The loop stops after them: a shell needs minutes for thousands of lines.
-open=,
-for table in tcp tcp6; do
-  { read -r _; while read -r _ at _ state _ && [ $state = 0A ]; do open=$open$((0x${at##*:})),; done; } \
-    </proc/net/$table
-done
+# shellcheck disable=SC2154 # startup-listeners.sh sets `open`.
 for port in __PORTS__; do
   case $open in *,$port,*) ;; *) fail "the service does not listen on port $port yet" ;; esac
 done

@@ -40,6 +40,9 @@ from webhook.packages.generator.volume_owner import keeps_files_private, prepare
 from webhook.packages.hooks import hook_files
 from webhook.packages.images.habitat.description import DEFAULT_SHUTDOWN_SECONDS, Description, referenced_settings
 
+_KEPT_OPTIONS = ("gateway-auth", "config-update")
+"""Earlier versions have printed these. Without them, the manifest would replace the pods of a running workload."""
+
 
 def with_hooks_of(setup: Setup, description: Description) -> Description:
     """Return the description of a package in which the files of a setup, if it has any, replace those of the plan."""
@@ -55,7 +58,6 @@ def with_hooks_of(setup: Setup, description: Description) -> Description:
         loopback_lines=(),
         fragile_binds={},
         hook_with_own_members="",
-        outlives_run_hook=False,
         used_settings=referenced_settings(files.values()),
     )
 
@@ -69,8 +71,6 @@ def complete(
     _check_replaceable(flags, running)
     workload = replace(flags, replicas=_replicas(flags, running), binds=_binds(description, flags, running))
     workload = _with_hooks(with_presets(with_members(workload, running), existing), running)
-    if workload.plan.run_hook_lacks_exec:  # Builder's metadata does not show the hook.
-        description = replace(description, outlives_run_hook=True)
     description = with_hooks_of(workload.setup, description)
     workload = replace(workload, env_settings=_env_settings(description, workload, running))
     workload = with_passwords(description, with_settings(workload, existing), existing)
@@ -87,9 +87,9 @@ def complete(
         plan_annotations={
             name: running.option(name.removeprefix(PREFIX)) or value
             for name, value in shape_annotations(description, workload, running).items()
-        },
+        }
+        | {PREFIX + name: value for name in _KEPT_OPTIONS if (value := running.option(name))},
         resources=choose_resources(description, workload, existing),
-        gateway_auth=_gateway_auth(workload, existing),
         shutdown_timeout=_shutdown_timeout(description, workload, existing),
         has_headless_service=prints_headless_service(description, flags, existing),
         keeps_var=keeps_var(description, workload, existing),
@@ -178,26 +178,10 @@ def _with_hooks(workload: WorkloadOptions, running: StoredWorkload) -> WorkloadO
 
 
 def _shutdown_timeout(description: Description, workload: WorkloadOptions, existing: Existing) -> int | None:
-    """Never shorten the time that the user has given the service with a grace period alone.
-
-    The launcher waits only for the run hook itself, so a child gets its time only from the script that a timeout adds.
-    """
+    """Never shorten the time that the user has given the service with a grace period alone."""
     running = existing.workload
     has_own_time = running.has_long_grace_period and not running.option("shutdown-timeout")
-    may_add = existing.is_new or running.option("shutdown-timeout") == str(DEFAULT_SHUTDOWN_SECONDS)
-    for_child = DEFAULT_SHUTDOWN_SECONDS if description.outlives_run_hook and may_add else None
+    # Earlier versions have printed the default for a run hook without exec. Removing it would start a rollout.
+    kept = DEFAULT_SHUTDOWN_SECONDS if running.option("shutdown-timeout") == str(DEFAULT_SHUTDOWN_SECONDS) else None
     of_plan = workload.plan.shutdown_timeout if workload.cluster or workload.is_recommended else None
-    return None if has_own_time else of_plan or description.shutdown_timeout or for_child
-
-
-def _gateway_auth(workload: WorkloadOptions, existing: Existing) -> str:
-    """Close the gateway only where no client is expected to query it."""
-    running = existing.workload
-    is_outside_of_our_rings = running.option("peer") or running.option("discovery") in ("external", "none")
-    if running.option("gateway-auth") or running.option("gateway-auth-secret") or is_outside_of_our_rings:
-        return running.option("gateway-auth")
-    # No release has printed a cluster, or the presets for new workloads, without this.
-    is_new = existing.is_new or ((workload.cluster or workload.is_recommended) and not running)
-    if workload.restricted and is_new:
-        return "managed"
-    return "managed" if workload.needs_closed_gateway and (is_new or workload.own_secret) else ""
+    return None if has_own_time else of_plan or description.shutdown_timeout or kept

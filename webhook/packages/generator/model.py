@@ -103,7 +103,6 @@ class WorkloadOptions:
     """Whether the pods get the marker for which the webhook gives an empty volume to the service's user."""
     keeps_files_private: bool = False
     """Whether that marker also asks that private files stay private."""
-    gateway_auth: str = ""
     shutdown_timeout: int | None = None
     """The seconds to stop that the package asks for, unless the running workload has its own time."""
     plan_annotations: Mapping[str, str] = field(default_factory=dict)
@@ -197,12 +196,6 @@ class WorkloadOptions:
     def has_unknown_settings(self) -> bool:
         """Whether the pods read a user.toml that this command has not seen."""
         return bool(self.config_secret or self.config_map) and not self.user_toml
-
-    @property
-    def needs_closed_gateway(self) -> bool:
-        """Whether the configuration, which the Supervisor's gateway shows, has a password."""
-        settings, paths = self.own_settings, self.password_settings
-        return bool(self.config_secret) or any(settings.get(split_path(path)) for path in paths)
 
     @property
     def durable_format(self) -> DurableFormat | None:

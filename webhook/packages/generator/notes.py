@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from itertools import starmap
 
 from webhook.common.findings.links import DOCS_URL
 from webhook.common.names.keys import USER_TOML
@@ -19,15 +18,14 @@ from webhook.packages.generator.maintenance import maintenance_notes
 from webhook.packages.generator.model import WorkloadOptions, has_unknown_port_setting
 from webhook.packages.generator.presets import preset_notes
 from webhook.packages.generator.resources import memory_notes, request_notes
-from webhook.packages.generator.setting_notes import durability_notes, restart_notes, setting_notes
-from webhook.packages.generator.setting_paths import SettingPath, config_flag, flatten, split_path
+from webhook.packages.generator.setting_notes import durability_notes, setting_notes
+from webhook.packages.generator.setting_paths import config_flag, flatten, split_path
 from webhook.packages.generator.supervisor import RESTART_DELAY_VERSION
 from webhook.packages.generator.var_folder import var_notes
 from webhook.packages.generator.volume_owner import owner_notes
 from webhook.packages.images.habitat.description import Description
-from webhook.packages.images.habitat.ports import loopback_peers, loopback_settings, split_words
+from webhook.packages.images.habitat.ports import loopback_peers, loopback_settings
 
-_STOPPING = "stopping.md"
 _PASSWORD_ENDINGS = ("pass", "passphrase", "passwd", "password", "pw", "secret", "token", "apikey", "secretkey")
 _OTHER_ENDINGS = ("bypass", "proxypass", "cgipass", "sgipass", "grpcpass")
 
@@ -59,12 +57,8 @@ def all_notes(manifest: Manifest, existing: Existing, preflight: Preflight) -> I
     yield from memory_notes(description, workload, existing)
     yield from setting_notes(description, workload)
     yield from _password_setting_notes(description, workload)
-    if not (options and (options.gateway_auth == "managed" or options.gateway_auth_secret)):
-        yield from _gateway_notes(workload, existing)
     if workload.restricted and description.user == "root" and not workload.is_known_cluster:
         yield f"{description.package} runs its service as root, and may not work with --restricted"
-    if not (options and options.config_update == "rollout"):
-        yield from restart_notes(description, workload, existing)
 
 
 def _notes_about_data(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
@@ -81,7 +75,6 @@ def _notes_about_data(description: Description, workload: WorkloadOptions, exist
             f"{RESTART_DELAY_VERSION} or newer, uncomment habitat.sh/restart-delay. It is not set, because "
             f"{workload.restart_delay_obstacle}"
         )
-    yield from _stop_notes(description, workload, existing)
     yield from maintenance_notes(description, workload, existing)
     yield from preset_notes(workload, existing)
     yield from _secret_notes(workload, existing)
@@ -117,16 +110,6 @@ def _volume_notes(workload: WorkloadOptions, existing: Existing) -> Iterator[str
         yield f"the volumes of {workload.name} cannot shrink, so kubectl refuses this manifest: use --storage {size}"
 
 
-def _stop_notes(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
-    running = existing.workload
-    has_time = workload.leader or workload.shutdown_timeout or running.option("shutdown-timeout")
-    if description.outlives_run_hook and not has_time and not running.has_long_grace_period:
-        yield (
-            f"the run hook of {description.package} has no exec, so its service is killed right after its signal: add "
-            f"the annotation habitat.sh/shutdown-timeout with the seconds that it needs ({DOCS_URL}/{_STOPPING})"
-        )
-
-
 def _secret_notes(workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
     name, stored = workload.secret_name, existing.secret
     if USER_TOML in workload.secret_values and workload.config_secret != name:
@@ -159,22 +142,6 @@ def _password_setting_notes(description: Description, workload: WorkloadOptions)
         printed = own.keys() - workload.env_settings.keys()
         if kept := [text for text, path in paths.items() if path in workload.kept_settings and path in printed]:
             yield f"the manifest has {list_names(kept)} of the running workload, so keep it out of Git"
-
-
-def _gateway_notes(workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
-    has_password = workload.needs_closed_gateway or any(starmap(_is_password, workload.own_settings.items()))
-    if has_password and not (workload.gateway_auth or existing.workload.option("gateway-auth-secret")):
-        yield (
-            "any pod can read the passwords from the Supervisor's gateway, unless a default closes it: add the "
-            f"annotation habitat.sh/gateway-auth: managed ({DOCS_URL}/security.md#close-the-gateway)"
-        )
-
-
-def _is_password(path: SettingPath, value: object) -> bool:
-    """Guess from its name whether a setting of any package has a password."""
-    name = "".join(split_words(path[-1]))
-    is_named_so = name.endswith(_PASSWORD_ENDINGS) and not name.endswith(_OTHER_ENDINGS)
-    return is_named_so and isinstance(value, str) and bool(value) and "://" not in value
 
 
 def _unknown_group_notes(workload: WorkloadOptions, existing: Existing) -> Iterator[str]:

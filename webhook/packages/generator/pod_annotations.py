@@ -25,7 +25,6 @@ from webhook.packages.images.naming import default_repository
 MAX_COMMENT_WIDTH = 110
 _MAX_DEFAULT_CONFIG_LINES = 20
 _LEADER_SHUTDOWN_SECONDS = 60
-_CHILD_COMMENT = "seconds to stop; the run hook has no exec, so the service would get none"
 _SERVICE_BIND_COMMENT = (
     "# NAME:service/SERVICE binds to a Kubernetes Service instead, whose address survives a rollout."
 )
@@ -55,11 +54,9 @@ def annotation_lines(description: Description, workload: WorkloadOptions) -> Ite
             reason = "seconds after which a leader that cannot store a write is replaced"
             yield f"habitat.sh/{UNHEALTHY_AFTER}: {render_scalar(workload.unhealthy_after)}  # {reason}"
     elif workload.shutdown_timeout:
-        reason = "the pod stops as its package declares" if description.shutdown_timeout else _CHILD_COMMENT
-        yield f'habitat.sh/shutdown-timeout: "{workload.shutdown_timeout}"  # {reason}'
+        yield f'habitat.sh/shutdown-timeout: "{workload.shutdown_timeout}"  # seconds that the service gets to stop'
     if workload.cluster:
         yield 'habitat.sh/resolve-members: "true"  # the pods can resolve the host names of each other'
-        yield "habitat.sh/config-update: rollout  # a changed ConfigMap or Secret restarts no running member"
     yield from _marker(workload)
     for name, text in workload.plan_annotations.items():
         yield from entry_lines(name, text, 0)
@@ -78,9 +75,6 @@ def annotation_lines(description: Description, workload: WorkloadOptions) -> Ite
         yield "# The Supervisor starts only if you accept Chef's license (https://docs.chef.io/licensing/accept/):"
         yield "# habitat.sh/license: accept-no-persist"
     yield from _binds(description, workload)
-    if workload.gateway_auth:
-        reason = "the Supervisor's gateway shows the configuration, so it needs a token"
-        yield f"habitat.sh/gateway-auth: {render_scalar(workload.gateway_auth)}  # {reason}"
     yield from _config(description, workload)
 
 

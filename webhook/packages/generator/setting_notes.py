@@ -56,26 +56,6 @@ def durability_notes(workload: WorkloadOptions, existing: Existing) -> Iterator[
         yield f"a group that has run without {durable.path} loses its data with this manifest. Convert it first: {link}"
 
 
-def restart_notes(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
-    """Name the annotation that makes a change safe for a service that cannot reload its configuration."""
-    if (
-        description.hooks is None
-        or workload.setup.hooks
-        or workload.cluster
-        or existing.workload.option("config-update")
-        or (workload.keeps_data(description) and not workload.storage)  # A rollout would delete the data.
-        or (workload.leader and workload.config_secret)  # All members need a new password at once.
-    ):
-        return
-    if description.config and description.hooks.isdisjoint(("reconfigure", "reload")):
-        yield (
-            f"{description.package} has no reconfigure hook, so a changed ConfigMap or Secret restarts it while it "
-            "serves: to apply changes only by a rollout that you start, add the annotation "
-            "habitat.sh/config-update: rollout "
-            f"({DOCS_URL}/configuration.md)"
-        )
-
-
 def _unused_setting_notes(description: Description, workload: WorkloadOptions) -> Iterator[str]:
     if description.used_settings is not None:
         used, verdict = description.used_settings, "has no effect, because no template reads it"

@@ -21,7 +21,9 @@ from webhook.common.text import escape_controls, truncate
 from webhook.inject import copy_script, known_scripts, record
 from webhook.inject.annotations.binds import BINDS_VARIABLE, MAX_SERVICE_BINDS, ServiceBind, service_binds
 from webhook.inject.annotations.container import OWN_KEY_FLAGS, OWN_KEY_VARIABLES
+from webhook.inject.annotations.flags import UNPROBED_FLAGS
 from webhook.inject.annotations.kinds import BIND
+from webhook.inject.annotations.spec import GATEWAY_TOKEN_VARIABLE
 from webhook.inject.env import RING_KEY, RING_SERVICE_VARIABLE
 from webhook.inject.files import CONFIG_COPY_VOLUME, CONFIG_VOLUME, COPIER, FILES_VOLUME
 from webhook.inject.launch_script import SCRIPT_VOLUME
@@ -36,7 +38,6 @@ from webhook.inject.membership import (
     RING_LABEL,
     UNHEALTHY_AFTER_LABEL,
 )
-from webhook.inject.probes import GATEWAY_TOKEN_VARIABLE, UNPROBED_FLAGS
 from webhook.inject.ring_wait import MEMBERS_FILE
 from webhook.rings.core.data_volume import data_volume
 from webhook.rings.core.liveness import hang_seconds
@@ -260,6 +261,7 @@ def _gateway(
         is_restricted=not flags.isdisjoint(UNPROBED_FLAGS),
         has_token=bool(token.get("value") or token.get("valueFrom")),
         managed_token=ring is not None and token_secret == ring.token_secret_in(_text(metadata, "namespace")),
+        is_open_by_default=not token and injection is not None and record.has_old_defaults(injection.version),
     )
 
 

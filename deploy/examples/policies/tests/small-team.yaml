@@ -6,7 +6,7 @@ cases:
     file: ../../sidecars.yaml
     expect:
       decision: inject
-      values: {gateway-auth: managed, channel: stable, log-format: json, health-check-interval: "30"}
+      values: {channel: stable, log-format: json, health-check-interval: "30"}
 
   - name: a pod's annotation overrides a default
     workload:

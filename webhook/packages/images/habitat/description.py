@@ -86,9 +86,6 @@ class Description:
     shutdown_timeout: int | None = None
     """The seconds that the service gets to stop, or None if it declares neither a signal nor a timeout for that."""
 
-    outlives_run_hook: bool = False
-    """Whether the run hook is seen to start the service as a child, which can outlive it after a signal."""
-
     composes_data_path: bool = False
     """Whether it names its data folder only as `data` below the path of the service, which 0.7.0 did not recognize."""
 
@@ -140,12 +137,6 @@ def shutdown_timeout(declared: str, *, has_signal: bool) -> int | None:
     if re.fullmatch("[0-9]{1,9}", declared):
         return max(1, int(declared))
     return DEFAULT_SHUTDOWN_SECONDS if has_signal else None
-
-
-def starts_child(hook: str) -> bool:
-    """Return whether a run hook lacks an `exec` that replaces its shell with a program."""
-    lines = (f" {line}".partition(" #")[0] for line in hook.replace("\\\n", " ").replace("\t", " ").splitlines())
-    return not any(_EXEC.search(line) and " | " not in line for line in lines)
 
 
 def uses_data_folder(text: str, service: str) -> bool:

@@ -16,7 +16,6 @@ from webhook.packages.images.habitat.description import (
     parse_config,
     referenced_settings,
     shutdown_timeout,
-    starts_child,
     uses_data_folder,
 )
 from webhook.packages.images.habitat.hart import Hart
@@ -76,7 +75,6 @@ def describe_package(hart: Hart, ident: Ident, limit: SizeLimit) -> Description:
         shutdown_timeout=shutdown_timeout(
             contents.metadata.get("SHUTDOWN_TIMEOUT", "").strip(), has_signal="SHUTDOWN_SIGNAL" in contents.metadata
         ),
-        outlives_run_hook="hooks/run" in contents.texts and starts_child(contents.texts["hooks/run"]),
     )
 
 
