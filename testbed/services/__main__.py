@@ -32,12 +32,14 @@ from testbed.services import (
     bind_restarts,
     binds,
     bound_databases,
+    changed_defaults,
     charts,
     config_from_env,
     config_sources,
     configuration,
     cuts,
     data,
+    defaults,
     edits,
     fencing,
     fields,
@@ -117,7 +119,7 @@ MODULES += (fields, own_builder, rollouts)
 MODULES += (stopping, stopping_databases, probes)
 MODULES += (config_sources, config_from_env, applied)
 MODULES += (bind_restarts, bind_edits, saved_state, own_elections, restores)
-MODULES += (peerless, releases)
+MODULES += (peerless, releases, defaults, changed_defaults)
 MODULES += (rejections, apiserver_outage, hardening, neighbors)
 MODULES += (readme, limits, permissions, repairs)
 MODULES += (data_procedures, key_procedures)
@@ -218,6 +220,7 @@ def _installed_product(
     upgrades += [config_sources.BEFORE_REPORTS for scenario in scenarios if scenario.name == config_sources.UPGRADE]
     upgrades += [hardening.FIRST_VOLUMES for s in scenarios if s.name.startswith("hardened/upgrade")]
     upgrades += [LAST_RELEASE for s in scenarios if s.name in (delivery.NAME, no_controller.NAME)]
+    upgrades += [changed_defaults.RELEASE for s in scenarios if s.name == changed_defaults.NAME]
     for commit in upgrades:
         cached_image(tree_of(commit))
     if upgrades or not arguments.reuse:
@@ -284,7 +287,7 @@ def _options(arguments: argparse.Namespace) -> Options:
 def _needs_workers(operation: str) -> bool:
     areas = ("data/", "availability/", "supervisor/", "gateway/cost", "stop/node/", "own-builder/", "rollout/webhook")
     areas += ("rejected/", "apiserver-down/", "hardened/", "neighbors/", "installation/", "maintenance/")
-    areas += ("hazards/", delivery.NAME)
+    areas += ("hazards/", "defaults/", "applied/other-group", delivery.NAME)
     return operation.startswith(areas) or operation.endswith((*upgrade.NODE_OPERATIONS, "node-dies", "binds/restart"))
 
 

@@ -6,10 +6,13 @@ import json
 import statistics
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
 
-from testbed.services import consumers, containers
+from testbed.releases import LAST_RELEASE
+from testbed.services import consumers, containers, nodes, previous
 from testbed.services.clients import FAILURES, ResponseError, Traffic, client, http_get
+from testbed.services.defaults import plain
 from testbed.services.former_members import make_old
 from testbed.services.packages import BINDING_GREETER, COPYING_GREETER, GREETER, HTTP_PORT, SLOW_GREETERS, WEB
 from testbed.services.product import Product
@@ -22,6 +25,9 @@ from webhook.rings.core.pods import DELETION_COST
 ROLLOUTS, PER_SECOND, FORMER_MEMBERS = 5, 20, 1000
 DELAY_SECONDS = 4
 """A pod that waits may be Ready this much later than one that does not."""
+
+PROBE_SECONDS = 1
+"""The period of the startup probe. Two equal pods are Ready up to this far apart."""
 
 NEW_PODS = 20
 _GOSSIP_SECONDS = 25
@@ -38,6 +44,8 @@ class Case(NamedTuple):
     """A workload. A `complex` one is hardened, and has a closed gateway, a group other than `default`, and a bind."""
 
     waits: bool = True
+    is_annotated: bool = True
+    """Whether `habitat.sh/wait-for-ring` states `waits`."""
     is_old: bool = False
     is_complex: bool = False
     replicas: int = 3
@@ -56,8 +64,8 @@ def _start(run: Run, case: Case, name: str = "greeter") -> Workload:
     else:
         workload = run.new(case.package, *options)
     workload.annotations["habitat.sh/config"] = 'greeting = "from the manifest"'
-    if case.waits:
-        workload.annotations["habitat.sh/wait-for-ring"] = "true"
+    if case.is_annotated:
+        workload.annotations["habitat.sh/wait-for-ring"] = str(case.waits).lower()
     workload.container["resources"] = {"requests": {"cpu": "200m"}}
     workload.spec["minReadySeconds"] = 0
     return workload.start()
@@ -146,6 +154,29 @@ def _time_to_ready(run: Run, case: Case) -> None:
     result = Result(run.scenario.name, statistics.median(delays), note=f"{min(delays):.0f} to {max(delays):.0f} s")
     result.require(max(delays) <= DELAY_SECONDS, f"a pod that waits is Ready over {DELAY_SECONDS} s later: {delays}")
     run.record(result)
+
+
+def _other_group(run: Run, case: Case) -> None:
+    """Beside a group with a value, replace a pod of this tree and one of the last release at once."""
+    _apply(_start(run, case), case)
+    ours, theirs = (plain(run, WEB["healthy"], name) for name in ("ours", "theirs"))
+    workloads = [ours.start(), previous.injected_by_previous(theirs).start()]
+
+    def replace(workload: Workload) -> float:
+        (old,), began = workload.pods(), time.monotonic()
+        run.product.cluster.administer("DELETE", old.path)
+        until("a Ready pod", lambda: any(pod.ready and pod.uid != old.uid for pod in workload.pods()))
+        seconds = time.monotonic() - began
+        workload.wait_for_rollout()
+        return seconds
+
+    for name, stage in (("with", contextlib.nullcontext()), ("without", nodes.without_controllers(run))):
+        with stage, ThreadPoolExecutor(2) as pool:
+            rounds = [list(pool.map(replace, workloads)) for _ in range(ROLLOUTS)]
+        seconds, baseline = map(statistics.median, zip(*rounds, strict=True))
+        result = Result(f"{run.scenario.name}/{name}-controller", seconds, note=f"{baseline:.1f} s with {LAST_RELEASE}")
+        result.require(seconds <= baseline + PROBE_SECONDS, f"{LAST_RELEASE} took {baseline:.1f} s")
+        run.record(result)
 
 
 def _followers(run: Run, case: Case) -> None:
@@ -252,6 +283,8 @@ def _without_gossip(product: Product) -> Iterator[None]:
 
 _SLOW_INIT = Case(waits=False, is_old=True, package=COPYING_GREETER, former_members=100)
 _CASES = {
+    "default": (_rollouts, Case(is_annotated=False)),
+    "other-group": (_other_group, Case(is_annotated=False, replicas=1)),
     "young": (_rollouts, Case()),
     "old": (_rollouts, Case(is_old=True)),
     "complex": (_rollouts, Case(is_complex=True)),
@@ -261,18 +294,18 @@ _CASES = {
     "control/old": (_rollouts, Case(waits=False, has_file=False, is_old=True)),
     "time-to-ready/young": (_time_to_ready, Case(replicas=1)),
     "time-to-ready/old": (_time_to_ready, Case(replicas=1, is_old=True)),
-    "follower/young": (_followers, Case(waits=False, topology="leader")),
-    "follower/old": (_followers, Case(waits=False, topology="leader", is_old=True)),
+    "follower/young": (_followers, Case(is_annotated=False, topology="leader")),
+    "follower/old": (_followers, Case(is_annotated=False, topology="leader", is_old=True)),
     "init/new-pods": (_count_pods_that_act, _SLOW_INIT._replace(replicas=2)),
     "init/needed": (_needs_its_ring, _SLOW_INIT._replace(replicas=1, former_members=FORMER_MEMBERS)),
     "init/waits": (_rollouts, _SLOW_INIT._replace(waits=True)),
-    "init/follower": (_followers, _SLOW_INIT._replace(topology="leader")),
+    "init/follower": (_followers, _SLOW_INIT._replace(is_annotated=False, topology="leader")),
     **{
         f"timing/{hooks}": (_timing, _SLOW_INIT._replace(package=ident, has_file=False, former_members=200))
         for hooks, ident in SLOW_GREETERS.items()
     },
 }
-_BATCHES = {"no-gossip": Batch("applied/no-gossip", _without_gossip)}
+_BATCHES = {"no-gossip": Batch("applied/no-gossip", _without_gossip), "other-group": Batch("applied/other-group")}
 
 SCENARIOS = [
     Scenario(f"applied/{name}", [f"applied/{name}"], functools.partial(steps, case=case), batch=_BATCHES.get(name))

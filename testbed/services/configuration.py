@@ -23,7 +23,7 @@ BROKEN_SECONDS, EVENT_SECONDS, RELOAD_SECONDS = 300, 30, 30
 ENDPOINT_SECONDS = 5
 """Any Service sends requests to a killed container until Kubernetes has removed its endpoint."""
 REFUSED, INVALID = 'timeout = "soon"', 'greeting = "hello'
-_ANNOTATIONS = {"configmap": "config-map", "secret": "config-secret", "file": "files-secret"}
+ANNOTATIONS = {"configmap": "config-map", "secret": "config-secret", "file": "files-secret"}
 
 
 @contextlib.contextmanager
@@ -35,7 +35,7 @@ def _starting_rollouts(product: Product) -> Iterator[None]:
         product.set_values("rings.startRollouts=false")
 
 
-def _write(workload: Workload, source: str, text: str) -> None:
+def write(workload: Workload, source: str, text: str) -> None:
     """Apply the object that is named after a source."""
     kind, field = ("ConfigMap", "data") if source == "configmap" else ("Secret", "stringData")
     content = {"page" if source == "file" else "user.toml": text}
@@ -45,10 +45,10 @@ def _write(workload: Workload, source: str, text: str) -> None:
 
 def _start(run: Run, source: str, mode: str, package: str = GREETER) -> Workload:
     workload = run.new(package, "--restricted", f"--replicas={PODS}")
-    workload.annotations.update({f"habitat.sh/{_ANNOTATIONS[source]}": source, "habitat.sh/config-update": mode})
+    workload.annotations.update({f"habitat.sh/{ANNOTATIONS[source]}": source, "habitat.sh/config-update": mode})
     workload.container["resources"] = {"requests": {"cpu": "100m"}}
     workload.spec["minReadySeconds"] = 0
-    _write(workload, source, _text(source, "first"))
+    write(workload, source, _text(source, "first"))
     workload.start()
     until("the first greeting", lambda: _all_greet(workload, "first"), 60)
     return workload
@@ -77,7 +77,7 @@ def _requests(workload: Workload) -> contextlib.AbstractContextManager[Traffic]:
 
 def _roll_out(workload: Workload, source: str, text: str) -> None:
     """Change a source. The controller may not read Secrets, so they get a checksum, as from a Helm chart."""
-    _write(workload, source, text)
+    write(workload, source, text)
     if source != "configmap":
         path = f"/apis/apps/v1/namespaces/{workload.namespace}/deployments/{workload.name}"
         checksum = {"checksum/config": uuid.uuid5(uuid.NAMESPACE_URL, text).hex}
@@ -148,7 +148,7 @@ def _refused_live(run: Run, name: str) -> None:
         workload = _start(run, "configmap", "live")
         good = until("the generation", functools.partial(_common_generation, workload))
         began = time.monotonic()
-        _write(workload, "configmap", REFUSED)
+        write(workload, "configmap", REFUSED)
         until("the Event", functools.partial(_has_stalled, workload), 2 * EVENT_SECONDS, 1)
         result = Result(name, time.monotonic() - began, note="time until the Event")
         result.require(time.monotonic() - began <= EVENT_SECONDS, f"no Event in {EVENT_SECONDS} s")
@@ -158,7 +158,7 @@ def _refused_live(run: Run, name: str) -> None:
             result.require(not any(consumers.serves(pod.address) for pod in changed), "a working pod was notified")
             time.sleep(1)
         run.save_status(name, time.time())
-        _write(workload, "configmap", _text("configmap", "first"))
+        write(workload, "configmap", _text("configmap", "first"))
         until("the revert", functools.partial(_all_greet, workload, "first"), 120)
         run.record(result)
 
@@ -167,7 +167,7 @@ def _reloaded_live(run: Run, name: str) -> None:
     workload = _start(run, "configmap", "live", RECONFIGURING_GREETER)
 
     def change() -> None:
-        _write(workload, "configmap", _text("configmap", "second"))
+        write(workload, "configmap", _text("configmap", "second"))
         until("the new greeting", lambda: _all_greet(workload, "second"), 120)
 
     result = consumers.observe(change, {name: workload})[name]
@@ -178,7 +178,7 @@ def _reloaded_live(run: Run, name: str) -> None:
 def _leader_group(run: Run, name: str) -> None:
     group = Group.create(run, Setup(REDIS))
     workload = group.workload
-    _write(workload, "configmap", "maxclients = 100")
+    write(workload, "configmap", "maxclients = 100")
     workload.annotations.update({"habitat.sh/config-map": "configmap", "habitat.sh/config-update": "rollout"})
     workload.start()
     group.settle()
@@ -191,7 +191,7 @@ def _leader_group(run: Run, name: str) -> None:
         return old.isdisjoint(pod.uid for pod in pods) and workload.rolled_out()
 
     with group.writes(PER_SECOND) as traffic:
-        _write(workload, "configmap", "maxclients = 200")
+        write(workload, "configmap", "maxclients = 200")
         until("the rollout", is_replaced)
         group.settle()
     (key,) = group.clients
@@ -207,7 +207,7 @@ def _leader_group(run: Run, name: str) -> None:
 
 
 _OPERATIONS: dict[str, Callable[..., None]] = {
-    **{f"config/rollout/{source}": _valid_changes for source in _ANNOTATIONS},
+    **{f"config/rollout/{source}": _valid_changes for source in ANNOTATIONS},
     "config/rollout/refused": _broken_change,
     "config/rollout/invalid": _broken_change,
     "config/rollout/leader": _leader_group,

@@ -11,7 +11,7 @@ from testbed.services.clients import FAILURES, http_get
 from testbed.services.product import Product
 from testbed.services.results import Result
 from testbed.services.workload import Pod
-from webhook.inject.probes import GATEWAY_TOKEN_VARIABLE
+from webhook.inject.annotations.spec import GATEWAY_TOKEN_VARIABLE
 
 GATEWAY_PORT = 9631
 

@@ -1,9 +1,11 @@
-"""Make images with Habitat's own exporter, which runs install hooks while it builds."""
+"""Make images with Habitat's own exporter, which runs install hooks while it builds, and with a Dockerfile."""
 
+import contextlib
 import os
 import shutil
 import subprocess
 import tempfile
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 from testbed.controlplane.cache import content_key
@@ -15,37 +17,62 @@ from testbed.services.product import Product
 _PROGRAM = "hab-pkg-export-container"
 
 
-def exported_image(product: Product, ident: str, more_packages: Path) -> str:
-    """Return the image of a package, and export it unless the registry has it. Raises NodeError."""
-    exporter, packages = product.packages.programs / _PROGRAM, product.packages
-    if not (exporter.is_file() and shutil.which("buildah")):
-        raise NodeError(f"this needs {_PROGRAM} in the folder of the Supervisor, and: apt-get install buildah")
-    package, version, release = ident.rsplit("/", 2)
-    repository = f"{content_key([packages.folder.name, more_packages.name], [exporter])}/{package}"
-    image = f"{product.registry.host}/{repository}:{version}-{release}"
-    if product.registry.has(repository, f"{version}-{release}"):
-        return image
+@contextlib.contextmanager
+def _workshop() -> Iterator[tuple[Path, Callable[..., None]]]:
+    """Yield a temporary folder, and a function that runs a command there, with its own storage for images."""
+    if not shutil.which("buildah"):
+        raise NodeError("this needs: apt-get install buildah")
     with tempfile.TemporaryDirectory() as directory:
         scratch = Path(directory)
-        for folder in ("packages", "hab/cache/artifacts", "hab/cache/keys"):
-            (scratch / folder).mkdir(parents=True)
-        for file in (*packages.folder.iterdir(), *more_packages.iterdir()):
-            (scratch / "packages" / file.name).symlink_to(file)
         storage = f'[storage]\ndriver = "overlay"\ngraphroot = "{scratch}/images"\nrunroot = "{scratch}/run"\n'
         (scratch / "storage.conf").write_text(storage)
         variables = {"CONTAINERS_STORAGE_CONF": f"{scratch}/storage.conf", "BUILDAH_ISOLATION": "chroot"}
         variables |= {"HAB_LICENSE": "accept-no-persist", "FS_ROOT": directory, "HOME": directory, "TMPDIR": directory}
 
-        def run(*command: str | Path) -> None:
-            result = subprocess.run(command, env=os.environ | variables, cwd=scratch, capture_output=True, text=True)
+        def run(*command: str | Path, **more: str) -> None:
+            environment = os.environ | variables | more
+            result = subprocess.run(command, env=environment, cwd=scratch, capture_output=True, text=True)
             if result.returncode:
                 raise NodeError(f"{command[0]} failed: {result.stdout[-2000:]}{result.stderr[-2000:]}")
 
+        yield scratch, run
+
+
+def exported_image(product: Product, ident: str, *more_packages: Path) -> str:
+    """Return the image of a package, and export it unless the registry has it. Raises NodeError."""
+    exporter, folders = product.packages.programs / _PROGRAM, (product.packages.folder, *more_packages)
+    if not exporter.is_file():
+        raise NodeError(f"this needs {_PROGRAM} in the folder of the Supervisor")
+    package, version, release = ident.rsplit("/", 2)
+    repository = f"{content_key([folder.name for folder in folders], [exporter])}/{package}"
+    image = f"{product.registry.host}/{repository}:{version}-{release}"
+    if product.registry.has(repository, f"{version}-{release}"):
+        return image
+    with _workshop() as (scratch, run):
+        for name in ("packages", "hab/cache/artifacts", "hab/cache/keys"):
+            (scratch / name).mkdir(parents=True)
+        for file in (file for folder in folders for file in folder.iterdir()):
+            (scratch / "packages" / file.name).symlink_to(file)
         with empty_depot(Origins(scratch / "packages")) as builder:
             for file in (scratch / "packages").glob("*.hart"):
                 builder.upload(file, "base")
-            variables["HAB_BLDR_URL"] = builder.url
             sources = (f"--url={builder.url}", f"--base-pkgs-url={builder.url}")
-            run(exporter, ident, "--engine=buildah", *sources, "--channel=base", "--base-pkgs-channel=base")
+            channels = ("--channel=base", "--base-pkgs-channel=base")
+            origin = product.packages.origin
+            base = (f"--hab-pkg={origin}/hab", f"--sup-pkg={origin}/hab-sup", f"--launcher-pkg={origin}/hab-launcher")
+            run(exporter, ident, "--engine=buildah", *sources, *channels, *base, HAB_BLDR_URL=builder.url)
         run("buildah", "push", "--tls-verify=false", f"{package}:{version}-{release}", f"docker://{image}")
+    return image
+
+
+def derived_image(product: Product, base: str, instructions: str) -> str:
+    """Return an image that the instructions of a Dockerfile make from another one. Raises NodeError."""
+    repository = f"derived/{content_key([base.partition('/')[2], instructions], [])}"
+    image = f"{product.registry.host}/{repository}:1"
+    if not product.registry.has(repository, "1"):
+        with _workshop() as (scratch, run):
+            (scratch / "context").mkdir()
+            (scratch / "context/Dockerfile").write_text(f"FROM {base}\n{instructions}")
+            run("buildah", "build", "--tls-verify=false", f"--tag={image}", "context")
+            run("buildah", "push", "--tls-verify=false", image)
     return image

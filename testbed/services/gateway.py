@@ -28,7 +28,7 @@ _CONFIG = "/services/redis/default/config"
 _METRICS_PORT = 8080
 
 
-def _routes(pod: Pod) -> list[str]:
+def routes(pod: Pod) -> list[str]:
     """Return all routes of a gateway (components/sup/src/http_gateway.rs)."""
     group = f"/services/{pod.raw['metadata']['labels']['habitat.sh/service']}/default"
     of_service = [f"{group}{org}{part}" for org in ("", "/org") for part in ("", "/config", "/health")]
@@ -81,7 +81,7 @@ def _outsider(stranger: Pod, redis: Workload, app: Workload) -> Result:
     """Query every member from a pod of another namespace, without a token and with that of its own ring."""
     result, members, leader = Result("gateway/outsider"), [*redis.pods(), *app.pods()], redis.leader()
     requests = [
-        (pod, route, token) for token in ("", gateway_token(stranger)) for pod in members for route in _routes(pod)
+        (pod, route, token) for token in ("", gateway_token(stranger)) for pod in members for route in routes(pod)
     ]
     with containers.inside(stranger):
         accepted = [f"{pod.name}{route}" for pod, route, token in requests if not _is_refused(pod, route, token)]
@@ -117,6 +117,7 @@ def _running_ring(run: Run) -> None:
     redis = run.new(PUBLIC_REDIS, "--topology=leader", "--restricted")
     app = _web(run, run.namespace, "default", "none", replicas=2)
     redis.kubectl("label", "namespace", run.namespace, "pod-security.kubernetes.io/enforce=restricted")
+    redis.kubectl("annotate", "namespace", run.namespace, f"default.{GATEWAY_AUTH}=none")
     replication.prepare(redis)
     app.annotations["habitat.sh/bind"] = "cache:redis.default"
     app.container["env"] = [{"name": "RUST_LOG", "value": "info"}]  # At this level, a Supervisor would log its token.
@@ -185,7 +186,7 @@ def _rotation(run: Run) -> None:
     """Rotate the token with the commands of the manual."""
     group = Group.create(run, Setup(PUBLIC_REDIS, volumes=True, ready_command=False))
     token = gateway_token(group.workload.leader())
-    assert token, "`new` has not closed the gateway"
+    assert token, "the gateway is open"
     group.fill()
     reader = Reader(run.product.cluster, run.scratch / "rotation", {"shop": run.namespace, "deployment/web": ""})
     for heading in ("Stop all pods of a ring", "Replace the master key"):

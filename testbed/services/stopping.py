@@ -21,10 +21,12 @@ from testbed.services.results import Result
 from testbed.services.scenario import Batch, Run, Scenario
 from testbed.services.web import requests
 from testbed.services.workload import Pod, Workload, until
+from webhook.inject.lifecycle import DEFAULT_GRACE_SECONDS
 
 USERS = {"root": (), "restricted": ("--restricted",)}
 """The options of `new` for each kind of pod."""
 WORK_SECONDS, GRACE_SECONDS, LONG_GRACE_SECONDS = 45, 60, 300
+SAVE_SECONDS = 20
 MAX_DELAY_SECONDS = 2
 """How much later than with the previous release a pod may be gone."""
 MAX_STUCK_SECONDS = 45
@@ -128,6 +130,14 @@ def _rollout(run: Run, name: str, user: str) -> Result:
     result.traffic = traffic
     result.require_no_failed_request()
     return result
+
+
+def _by_default(run: Run, name: str, user: str) -> Result:
+    """Delete a pod with the default grace period. Without `exec`, the run hook dies while its child still works."""
+    script = _WORKER.replace("@SECONDS@", str(SAVE_SECONDS))
+    hook = f"#!/bin/sh\n{'' if 'without-exec' in name else 'exec '}/bin/sh {{{{pkg.svc_config_path}}}}/worker\nexit\n"
+    worker = _web(run, user, DEFAULT_GRACE_SECONDS, {"hooks/run": hook, "config/worker": script})
+    return _finishes(name, worker, functools.partial(_delete, worker))
 
 
 def _liveness(run: Run, name: str, user: str) -> Result:
@@ -276,6 +286,8 @@ def _kubelet_restart(run: Run, name: str, user: str) -> Result:
 Operation = Callable[[Run, str, str], Result]
 _OPERATIONS: dict[str, Operation] = {
     "rollout": _rollout,
+    "default": _by_default,
+    "without-exec": _by_default,
     "liveness": _liveness,
     "own-hook": _own_hook,
     "timeout": _timeout,

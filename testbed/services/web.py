@@ -138,6 +138,7 @@ def _seconds_until_diagnosed(run: Run) -> float | None:
 def _time_to_ready(run: Run, name: str) -> None:
     """Compare with pods that start at the same time, and whose probes only query the Supervisor."""
     web, reference = run.new(WEB["healthy"]), run.new(WEB["healthy"], "--name=reference")
+    reference.annotations["habitat.sh/gateway-auth"] = "none"
     for probe, path in (("startupProbe", "/"), ("readinessProbe", "/services/web/default/health")):
         request = {"path": path, "port": GATEWAY_PORT}
         reference.container[probe] = {"httpGet": request, "periodSeconds": 1, "failureThreshold": 300}

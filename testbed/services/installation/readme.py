@@ -42,12 +42,14 @@ def _follow_readme(run: Run) -> None:
     lines = [line for section in commands(_README).values() for line in section]
     product.uninstall()
     try:
-        *steps, status, request, gateway = (shell(line) for line in lines if not line.startswith(_NEEDS_THE_INTERNET))
+        *steps, status, request, gateway, preview, policy = (
+            shell(line) for line in lines if not line.startswith(_NEEDS_THE_INTERNET)
+        )
     finally:
         shell("kubectl delete namespace shop; habitat-webhook uninstall | kubectl delete --ignore-not-found -f -")
         product.uninstall()
         product.install()
-    for step in (*steps, status, request):
+    for step in (*steps, status, request, preview, policy):
         result.require(step.returncode == 0, f"{step.args[-1]} failed\n{step.stdout}{step.stderr}")
     result.require(status.stdout.endswith("1 ring, 3 pods: nothing is wrong\n"), f"status differs\n{status.stdout}")
     result.require(request.stdout, "the service has not responded")

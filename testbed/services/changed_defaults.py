@@ -1,0 +1,147 @@
+"""Upgrade an installation of 0.11.0 that has no policy. Each workload must serve again, or `doctor` has listed it."""
+
+import contextlib
+import json
+import re
+import time
+from collections import defaultdict
+from collections.abc import Iterator
+
+import yaml
+
+from testbed.controlplane.client import WaitError
+from testbed.samples.harts import BUSYBOX
+from testbed.services import consumers, upgrade, web
+from testbed.services.databases import lost_writes
+from testbed.services.defaults import plain
+from testbed.services.evidence import GATEWAY_PORT
+from testbed.services.exporter import derived_image
+from testbed.services.group import Group, Setup
+from testbed.services.packages import HTTP_PORT, POSTGRESQL, REDIS, WEB
+from testbed.services.product import tree_of
+from testbed.services.results import Result
+from testbed.services.scenario import Run, Scenario
+from testbed.services.workload import Workload, until
+
+NAME, RELEASE = "defaults/upgrade", "0.11.0"
+PER_SECOND, SERVE_SECONDS = 5, 60
+_WORKER = "worker"
+_WITHOUT_SHELL = f"""\
+RUN sed -i '1s,.*,#!/hab/pkgs/{BUSYBOX}/bin/sh,' /hab/pkgs/{WEB["healthy"]}/hooks/run && rm /bin/sh
+ENTRYPOINT ["/bin/hab", "sup", "run", "acme/web"]
+CMD []
+"""
+_LINE = re.compile(r'habitat\.sh/[\w-]+: "?\w+"?|command: \[[^]]+\]')
+
+
+def _workloads(run: Run) -> Iterator[Workload]:
+    def make(name: str, release: str = "healthy", replicas: int = 1) -> Workload:
+        workload = plain(run, WEB[release], name, replicas, tree_of(RELEASE))
+        workload.annotations["habitat.sh/ring"] = name
+        workload.manifests[1]["spec"]["ports"][0]["targetPort"] = HTTP_PORT
+        return workload
+
+    yield make("web", replicas=2)
+    yield make(_WORKER, "hangs")
+    yield (workload := make("undeclared-port"))
+    del workload.container["ports"]
+    yield (workload := make("other-port"))
+    workload.container["ports"][0]["containerPort"] = HTTP_PORT + 1
+    yield (workload := make("own-probe"))
+    workload.container["readinessProbe"] = {"httpGet": {"port": GATEWAY_PORT, "path": "/services/web/default/health"}}
+    yield (workload := make("no-key", replicas=2))
+    workload.annotations["habitat.sh/ring-key"] = "none"
+    image = derived_image(run.product, run.product.image(WEB["healthy"]), _WITHOUT_SHELL)
+    yield (workload := make("no-shell"))
+    workload.container["image"] = image
+    workload.annotations["habitat.sh/ready-port"] = "none"
+    yield (workload := make("own-command"))
+    workload.container |= {"image": image, "command": ["/bin/hab", "sup", "run", "acme/web"]}
+    workload.annotations["habitat.sh/entrypoint"] = "custom"
+
+
+def _listed(run: Run) -> dict[str, str]:
+    """Return what `doctor` says about the upgrade, by workload."""
+    listed: dict[str, str] = defaultdict(str)
+    for finding in json.loads(run.product.attempt("doctor", "-n", run.namespace, "-o", "json").stdout)["findings"]:
+        if finding["code"] in ("NextPodDiffers", "RefusedAfterUpgrade"):
+            listed[finding["workload"].lower()] += f"{finding['message']}\n"
+    return listed
+
+
+def _serves_again(workload: Workload, old: str = "") -> bool:
+    def serves() -> bool:
+        is_replaced = workload.rolled_out() and all(pod.uid != old for pod in workload.pods())
+        return is_replaced and (workload.name == _WORKER or consumers.serves(workload.address()))
+
+    with contextlib.suppress(WaitError):
+        return until("a response", serves, SERVE_SECONDS, 1)
+    return False
+
+
+def _replace_pods(workload: Workload, listed: str) -> Result:
+    """Delete each pod. If the workload then fails, add the lines that `doctor` has printed."""
+    result = Result(f"{NAME}/{workload.name}", note="serves again")
+    for pod in workload.pods():
+        workload.product.cluster.administer("DELETE", pod.path)
+        if _serves_again(workload, pod.uid):
+            continue
+        lines = yaml.safe_load("\n".join(_LINE.findall(listed))) or {}
+        result.note = f"needs the lines of doctor: {', '.join(lines)}"
+        if "command" in lines:
+            workload.container["command"] = [word.replace("ORIGIN", "acme") for word in lines.pop("command")]
+        workload.annotations.update(lines)
+        workload.apply()
+        result.require(lines, "it does not serve, and doctor has not listed it")
+        result.require(_serves_again(workload), f"it does not serve with the lines of doctor\n{listed}")
+        break
+    return result
+
+
+def _replace_members(group: Group) -> Result:
+    result = Result(f"{NAME}/{group.workload.name}")
+    with group.writes(PER_SECOND) as result.traffic:
+        for pod in group.pods():
+            group.delete_pod(pod)
+            group.settle()
+    writes = dict(group.clients)
+    group.judge_recovery(result)
+    address = group.workload.leader().address
+    lost = sum(len(lost_writes(group.database, address, *each)) for each in writes.items())
+    result.lost = result.lost and (result.lost[0], lost)
+    result.require(not lost, "acknowledged writes were lost")
+    return result
+
+
+def _scenario(run: Run) -> None:
+    run.cleanup.enter_context(upgrade.restored(run.product))
+    run.product.install(tree := tree_of(RELEASE))
+    workloads = list(_workloads(run))
+    for workload in workloads:
+        workload.apply()
+    setups = (Setup(REDIS, requests_cpu=True), Setup(POSTGRESQL, volumes=True, requests_cpu=True))
+    groups = [Group.create(run, setup, tree) for setup in setups]
+    for workload in workloads:
+        workload.wait_for_rollout()
+
+    def containers() -> set[tuple[str, int, bool]]:
+        everything = (*workloads, *(group.workload for group in groups))
+        return {(pod.uid, pod.restarts, pod.ready) for workload in everything for pod in workload.pods()}
+
+    listed, before, result = _listed(run), containers(), Result(f"{NAME}/helm-upgrade")
+    with web.requests(workloads[0], PER_SECOND) as result.traffic, contextlib.ExitStack() as clients:
+        for group in groups:
+            group.fill()
+            clients.enter_context(group.writes(PER_SECOND))
+        run.product.install()
+        time.sleep(upgrade.OBSERVE_SECONDS)
+    result.require(containers() == before, "a pod restarted, was replaced, or is not Ready")
+    result.require_no_failed_request()
+    run.record(result)
+    for group in groups:
+        run.record(_replace_members(group))
+    for workload in workloads:
+        run.record(_replace_pods(workload, listed[workload.reference]))
+
+
+SCENARIOS = [Scenario(NAME, [NAME], _scenario, exclusive=True)]
