@@ -4,7 +4,7 @@ from base64 import b64decode
 
 from tests.stored import load
 from webhook.common.names.rings import Ring
-from webhook.common.objects import keyless
+from webhook.common.objects import applied_groups, keyless
 from webhook.controller.follow.workload import parse_workload
 from webhook.packages.images.follow_record import FollowRecord
 from webhook.rings.configuration.sources import SourceVersion
@@ -33,6 +33,13 @@ def test_master_key_derives_the_stored_tokens():
 
 def test_keyless_rings_stay_keyless():
     assert keyless.read(load("controller/keyless-d957f710.json")) == {"default.shop", "shared.infra"}
+
+
+def test_groups_with_applied_values_stay_listed():
+    stored = load("controller/applied-307996f0.json")
+    groups = (("default.shop", "web.default"), ("shared.infra", "db.blue"))
+    assert applied_groups.read(stored) == {applied_groups.entry(*group) for group in groups}
+    assert keyless.read(stored) == {"old.shop"}
 
 
 def test_sources_keep_their_generations():
