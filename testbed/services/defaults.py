@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 from testbed import ROOT
+from testbed.controlplane.client import WaitError
 from testbed.installation.manifests import parse
 from testbed.services import configuration, containers, web
 from testbed.services.clients import FAILURES, ResponseError, http_get
@@ -50,7 +51,7 @@ def _listens(pod: Pod) -> bool:
 
 def _require_closed(result: Result, stranger: Pod, pods: Callable[[], list[Pod]]) -> None:
     """Wait until each gateway responds inside its pod, and then query it from the stranger."""
-    until("the gateways to listen", lambda: pods() and all(map(_listens, pods())), 120, 2)
+    until("the gateways to listen", lambda: pods() and all(map(_listens, pods())), 60, 2)
     requests = [
         (pod, route, token) for pod in pods() for route in routes(pod) for token in {"", gateway_token(stranger)}
     ]
@@ -79,6 +80,8 @@ def _example(run: Run, file: Path) -> Iterator[Callable[[], list[Pod]]]:
             workloads.append(workload := Workload(run.product, manifest["metadata"]["namespace"], [manifest]))
             workload.spec["replicas"], spec = 1, workload.spec["template"]["spec"]
             workload.annotations.setdefault("habitat.sh/license", "accept-no-persist")
+            if binds := workload.annotations.get("habitat.sh/bind"):  # The web server knows only this name.
+                workload.annotations["habitat.sh/bind"] = "cache:" + binds.split(",")[0].partition(":")[2]
             for container in (*spec["containers"], *spec.get("initContainers", ())):
                 if not container["image"].startswith("registry.example.com/"):
                     container |= {"command": ["/bin/sleep", "600"], "args": []}
@@ -101,8 +104,11 @@ def _examples(run: Run) -> None:
     for file in sorted((*_EXAMPLES.glob("*.yaml"), *_EXAMPLES.glob("from-compose/*.yaml"))):
         if re.search(r"^kind: (Deployment|StatefulSet)$", file.read_text(), re.MULTILINE):
             result = Result(f"{run.scenario.name}/{file.stem}")
-            with _example(run, file) as pods:
-                _require_closed(result, stranger, pods)
+            try:
+                with _example(run, file) as pods:
+                    _require_closed(result, stranger, pods)
+            except WaitError as error:
+                result.abort(error)
             run.record(result)
 
 

@@ -58,9 +58,7 @@ def exported_image(product: Product, ident: str, *more_packages: Path) -> str:
                 builder.upload(file, "base")
             sources = (f"--url={builder.url}", f"--base-pkgs-url={builder.url}")
             channels = ("--channel=base", "--base-pkgs-channel=base")
-            origin = product.packages.origin
-            base = (f"--hab-pkg={origin}/hab", f"--sup-pkg={origin}/hab-sup", f"--launcher-pkg={origin}/hab-launcher")
-            run(exporter, ident, "--engine=buildah", *sources, *channels, *base, HAB_BLDR_URL=builder.url)
+            run(exporter, ident, "--engine=buildah", *sources, *channels, HAB_BLDR_URL=builder.url)
         run("buildah", "push", "--tls-verify=false", f"{package}:{version}-{release}", f"docker://{image}")
     return image
 
