@@ -56,7 +56,7 @@ def _workloads(run: Run) -> Iterator[Workload]:
     workload.container["image"] = image
     workload.annotations["habitat.sh/ready-port"] = "none"
     yield (workload := make("own-command"))
-    workload.container |= {"image": image, "command": ["/bin/hab", "sup", "run", "acme/web"]}
+    workload.container.update(image=image, command=["/bin/hab", "sup", "run", "acme/web"])
     workload.annotations["habitat.sh/entrypoint"] = "custom"
 
 

@@ -70,6 +70,8 @@ def _require_closed(result: Result, stranger: Pod, pods: Callable[[], list[Pod]]
 def _example(run: Run, file: Path) -> Iterator[Callable[[], list[Pod]]]:
     """Run one pod of each workload, with a web server in place of its package. Yield a function that lists them."""
     cluster, image, manifests = run.product.cluster, run.product.image(WEB["healthy"]), list(parse(file.read_text()))
+    if "namespace: habitat-demo" in file.read_text():
+        manifests[:0] = parse((_EXAMPLES / "namespace.yaml").read_text())
     with contextlib.ExitStack() as cleanup:
         namespace, workloads = cleanup.enter_context(cluster.namespace(labels=LABELS)), []
         for manifest in manifests:
