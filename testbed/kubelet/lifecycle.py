@@ -1,5 +1,6 @@
 """Take pods through their lives as kubelets do, on nodes that can fail. This runs in real and in virtual time."""
 
+import math
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
@@ -13,7 +14,7 @@ from testbed.supervisor.running.probes import Prober
 from testbed.supervisor.running.saved import SavedState
 from testbed.supervisor.running.supervisor import Supervisor
 from webhook.common.objects.raw import mapping
-from webhook.inject import known_scripts, shutdown
+from webhook.inject import gateway_scripts, known_scripts, shutdown
 from webhook.inject.lifecycle import sleep_seconds
 
 KILLED_EXIT_CODE = 137
@@ -330,9 +331,7 @@ class Kubelets[P: PodOnNode]:
         if passes is None:
             passes = self._passes_own_probe(pod, process)
         elif probe and process.is_stalled and not has_timed_out:
-            self.clock.after(
-                probe.get("timeoutSeconds", 1), partial(self._probe, pod, prober, probe, has_timed_out=True)
-            )
+            self.clock.after(_seconds_to_fail(probe), partial(self._probe, pod, prober, probe, has_timed_out=True))
             return
         if prober.changes_readiness(passes=passes):
             self._report(pod, ready=prober.ready)
@@ -397,3 +396,10 @@ class Kubelets[P: PodOnNode]:
     def _sync_peers(self, pod: P) -> None:
         pod.pending_syncs -= 1
         pod.peers_file = pod.peers
+
+
+def _seconds_to_fail(probe: Mapping[str, Any]) -> float:
+    """Return how long a probe waits for a gateway. The script that watches one has its own limit for each request."""
+    timeout: float = probe.get("timeoutSeconds", 1)
+    is_script = any(map(gateway_scripts.request_in, probe.get("exec", {}).get("command", ())))
+    return min(timeout, math.ceil(gateway_scripts.REQUEST_SECONDS)) if is_script else timeout

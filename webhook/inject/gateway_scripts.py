@@ -10,7 +10,7 @@ WATCH_SECONDS = 30
 WATCH_TIMEOUT_SECONDS = WATCH_SECONDS + 10
 """The kubelet's limit for that run. It matters only if the script itself is frozen."""
 
-_REQUEST_SECONDS = 4.5
+REQUEST_SECONDS = 4.5
 """The limit for one request. It ends with the fifth pause, just before an HTTP probe would time out."""
 
 _SETUP = Script("gateway.sh").render()
@@ -26,7 +26,7 @@ def query_once(request: str, seconds: int) -> str:
 
 def watch(request: str) -> str:
     """Return a script that repeats a `wget` command about once a second, and fails as soon as that does."""
-    return _SETUP + _WATCH.render(request=request, limit=round(_REQUEST_SECONDS * 100), watch=WATCH_SECONDS * 100)
+    return _SETUP + _WATCH.render(request=request, limit=round(REQUEST_SECONDS * 100), watch=WATCH_SECONDS * 100)
 
 
 def request_in(script: str) -> str | None:

@@ -9,6 +9,7 @@ from functools import lru_cache
 from typing import Any
 
 from testbed.supervisor.running.clock import Clock
+from webhook import __version__
 from webhook.common.kube.errors import ApiError
 from webhook.common.names.keys import INJECTED, PEERS, PREFIX
 from webhook.common.names.rings import Ring
@@ -37,7 +38,10 @@ MASTER_KEY = keys.MasterKey(datetime.fromtimestamp(EPOCH, UTC).strftime("%Y%m%d%
 
 Object = dict[str, Any]
 
-_RECORD = InjectionRecord("0.1.0", CONTAINER, "digest").text()
+_RECORDS = {
+    is_injected: InjectionRecord(__version__, CONTAINER, "digest", created=["readinessProbe"] * is_injected).text()
+    for is_injected in (False, True)
+}
 
 
 class Volume(StrEnum):
@@ -94,6 +98,7 @@ class StoredPod:
     timing_labels: Mapping[str, str] = field(default_factory=dict)
     probes: Mapping[str, Any] = field(default_factory=dict)
     """The probes, as fields of the container."""
+    has_injected_readiness: bool = False
     grace_seconds: int = DEFAULT_GRACE_SECONDS
     labels: dict[str, str] = field(default_factory=dict)
     """The labels that were added after its creation."""
@@ -160,7 +165,7 @@ class StoredPod:
             "resourceVersion": str(self.version),
             "labels": labels | self.labels,
             "ownerReferences": [owner | {"controller": True}],
-            "annotations": self.annotations | {INJECTED: _RECORD},
+            "annotations": self.annotations | {INJECTED: _RECORDS[self.has_injected_readiness]},
             "managedFields": self._managed_fields(),
         }
         if self.terminating:

@@ -189,6 +189,7 @@ class Workload:
             elects_leader=template.elects_leader,
             timing_labels=printed.timing_labels,
             probes={name: probe for name, probe in printed.container.items() if name.endswith("Probe")},
+            has_injected_readiness=printed.asks_supervisor,
             grace_seconds=printed.grace_seconds,
             annotations=template.annotations,
         )
