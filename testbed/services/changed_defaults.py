@@ -65,7 +65,7 @@ def _listed(run: Run) -> dict[str, str]:
     listed: dict[str, str] = defaultdict(str)
     for finding in json.loads(run.product.attempt("doctor", "-n", run.namespace, "-o", "json").stdout)["findings"]:
         if finding["code"] in ("NextPodDiffers", "RefusedAfterUpgrade"):
-            listed[finding["workload"].lower()] += f"{finding['message']}\n"
+            listed[finding["object"].lower()] += f"{finding['message']}\n"
     return listed
 
 

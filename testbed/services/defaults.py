@@ -11,7 +11,7 @@ from pathlib import Path
 from testbed import ROOT
 from testbed.controlplane.client import WaitError
 from testbed.installation.manifests import parse
-from testbed.services import configuration, containers, web
+from testbed.services import configuration, containers, upgrade, web
 from testbed.services.clients import FAILURES, ResponseError, http_get
 from testbed.services.evidence import GATEWAY_PORT, gateway_token
 from testbed.services.exporter import exported_image
@@ -102,6 +102,8 @@ def _example(run: Run, file: Path) -> Iterator[Callable[[], list[Pod]]]:
 
 
 def _examples(run: Run) -> None:
+    run.cleanup.enter_context(upgrade.restored(run.product))
+    run.product.set_values("rings.shared={shared.habitat-infra}")
     (stranger,) = plain(run, WEB["healthy"], "stranger").start().pods()
     for file in sorted((*_EXAMPLES.glob("*.yaml"), *_EXAMPLES.glob("from-compose/*.yaml"))):
         if re.search(r"^kind: (Deployment|StatefulSet)$", file.read_text(), re.MULTILINE):

@@ -55,7 +55,8 @@ def exported_image(product: Product, ident: str, *more_packages: Path) -> str:
             (scratch / "packages" / file.name).symlink_to(file)
         with empty_depot(Origins(scratch / "packages")) as builder:
             for file in (scratch / "packages").glob("*.hart"):
-                builder.upload(file, "base")
+                for channel in ("base", "stable"):  # The exporter of 1.6 has some packages' channel built in.
+                    builder.upload(file, channel)
             sources = (f"--url={builder.url}", f"--base-pkgs-url={builder.url}")
             channels = ("--channel=base", "--base-pkgs-channel=base")
             run(exporter, ident, "--engine=buildah", *sources, *channels, HAB_BLDR_URL=builder.url)
