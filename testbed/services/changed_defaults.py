@@ -121,6 +121,8 @@ def _scenario(run: Run) -> None:
         workload.apply()
     setups = (Setup(REDIS, requests_cpu=True), Setup(POSTGRESQL, volumes=True, requests_cpu=True))
     groups = [Group.create(run, setup, tree) for setup in setups]
+    # PostgreSQL has set this label, which the other pods would not pass.
+    run.product.cluster.kubectl("label", "namespace", run.namespace, "pod-security.kubernetes.io/enforce-")
     for workload in workloads:
         workload.wait_for_rollout()
 
