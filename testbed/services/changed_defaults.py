@@ -6,6 +6,7 @@ import re
 import time
 from collections import defaultdict
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor, as_completed
 
 import yaml
 
@@ -20,11 +21,11 @@ from testbed.services.group import Group, Setup
 from testbed.services.packages import HTTP_PORT, POSTGRESQL, REDIS, WEB
 from testbed.services.product import tree_of
 from testbed.services.results import Result
-from testbed.services.scenario import Run, Scenario
+from testbed.services.scenario import Batch, Run, Scenario
 from testbed.services.workload import Workload, until
 
 NAME, RELEASE = "defaults/upgrade", "0.11.0"
-PER_SECOND, SERVE_SECONDS = 5, 60
+PER_SECOND, SERVE_SECONDS = 5, 90
 _WORKER = "worker"
 _WITHOUT_SHELL = f"""\
 RUN sed -i '1s,.*,#!/hab/pkgs/{BUSYBOX}/bin/sh,' /hab/pkgs/{WEB["healthy"]}/hooks/run && rm /bin/sh
@@ -114,8 +115,8 @@ def _replace_members(group: Group) -> Result:
 
 
 def _scenario(run: Run) -> None:
-    run.cleanup.enter_context(upgrade.restored(run.product))
-    run.product.install(tree := tree_of(RELEASE))
+    tree = tree_of(RELEASE)
+    run.member.together(lambda: run.product.install(tree))
     workloads = list(_workloads(run))
     for workload in workloads:
         workload.apply()
@@ -131,19 +132,21 @@ def _scenario(run: Run) -> None:
         return {(pod.uid, pod.restarts, pod.ready) for workload in everything for pod in workload.pods()}
 
     listed, before, result = _listed(run), containers(), Result(f"{NAME}/helm-upgrade")
+    run.member.together(lambda: None)
     with web.requests(workloads[0], PER_SECOND) as result.traffic, contextlib.ExitStack() as clients:
         for group in groups:
             group.fill()
             clients.enter_context(group.writes(PER_SECOND))
-        run.product.install()
+        run.member.together(run.product.install)
         time.sleep(upgrade.OBSERVE_SECONDS)
     result.require(containers() == before, "a pod restarted, was replaced, or is not Ready")
     result.require_no_failed_request()
     run.record(result)
-    for group in groups:
-        run.record(_replace_members(group))
-    for workload in workloads:
-        run.record(_replace_pods(workload, listed[workload.reference]))
+    with ThreadPoolExecutor(4) as pool:
+        tasks = [pool.submit(_replace_members, group) for group in groups]
+        tasks += [pool.submit(_replace_pods, workload, listed[workload.reference]) for workload in workloads]
+        for task in as_completed(tasks):
+            run.record(task.result())
 
 
-SCENARIOS = [Scenario(NAME, [NAME], _scenario, exclusive=True)]
+SCENARIOS = [Scenario(NAME, [NAME], _scenario, batch=Batch(NAME, upgrade.restored))]
