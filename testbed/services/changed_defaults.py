@@ -120,7 +120,8 @@ def _scenario(run: Run) -> None:
     workloads = list(_workloads(run))
     for workload in workloads:
         workload.apply()
-    setups = (Setup(REDIS, requests_cpu=True), Setup(POSTGRESQL, volumes=True, requests_cpu=True))
+    resources = {"requests": {"cpu": "100m"}}
+    setups = (Setup(REDIS, resources=resources), Setup(POSTGRESQL, volumes=True, resources=resources))
     groups = [Group.create(run, setup, tree) for setup in setups]
     # PostgreSQL has set this label, which the other pods would not pass.
     run.product.cluster.kubectl("label", "namespace", run.namespace, "pod-security.kubernetes.io/enforce-")
