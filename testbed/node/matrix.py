@@ -22,7 +22,7 @@ USERS: Mapping[str, Mapping[str, Any]] = {
 ROOT_FILE_SYSTEMS: Mapping[str, Mapping[str, Any]] = {"": {}, "-read-only": {"readOnlyRootFilesystem": True}}
 MOUNTS: Mapping[str, Mapping[str, str]] = {
     "": {},
-    "-mounts": {"files_secret": "files", "config_secret": "conf", "data_volume": "data"},
+    "-mounts": {"files_secret": "files", "config_secret": "conf", "config_update": "live", "data_volume": "data"},
 }
 ROWS = {
     f"{user}{root}{mounts}": ({**USERS[user], **ROOT_FILE_SYSTEMS[root]}, MOUNTS[mounts])

@@ -21,9 +21,10 @@ POLL_SECONDS = 0.5
 def pod(name: str, security: Mapping[str, Any] | None = None, **annotations: str) -> Manifest:
     """Return a pod before injection. Annotations are given without their prefix, and with underscores for dashes.
 
-    The pod has no ring key by default, because most tests run without a controller that would create one.
+    The pod has no ring key and no token by default, because most tests run without a controller that would create them.
     """
-    values = {"service": "web", "license": "accept-no-persist", "ring_key": "none"} | annotations
+    values = {"service": "web", "license": "accept-no-persist", "ring_key": "none", "gateway_auth": "none"}
+    values |= annotations
     container = {
         "name": "web",
         "image": standin.image_name(),

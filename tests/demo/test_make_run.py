@@ -85,12 +85,11 @@ def test_scene_starts_with_a_bound_web_service_and_traffic(run: Run) -> None:
 
 def test_tour_shows_the_three_ways_with_their_results(run: Run) -> None:
     parts = run.follow(is_idle)
-    [label], [_, pod], [members], [typo], [_, defaults, refusal] = (chapter["exhibits"] for chapter in parts["tour"])
+    [label], [_, pod], [members], [typo], [_, refusal] = (chapter["exhibits"] for chapter in parts["tour"])
     assert label["output"] == ["namespace/habitat-demo labeled"]
     assert pod["added"].keys() >= {"args", "env", "ports", "probes", "peers"}
     assert {line.split()[2] for line in members["output"]} == {member["name"] for member in parts["pods"]}
     assert "leeder" in " ".join(typo["output"])
-    assert all(setting in " ".join(defaults["output"]) for setting in ("gateway-auth", "config-update"))
     assert "HAB_SUP_GATEWAY_AUTH_TOKEN" in pod["added"]["env"]
     assert "platform" in " ".join(refusal["output"])
 

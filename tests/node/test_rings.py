@@ -38,7 +38,9 @@ def members(cluster: Cluster, rings: ControllerProcess) -> Iterator[Pods]:
     """Three pods of one Deployment, with a managed key and a ConfigMap."""
     with temporary_namespace(cluster) as name:
         pods = Pods(cluster, name)
-        template = pod("web", ring="shop", ring_key="managed", config_map="web")
+        template = pod(
+            "web", ring="shop", ring_key="managed", gateway_auth="managed", config_map="web", config_update="live"
+        )
         pods.apply([_config("a = 1\n"), *inject([deployment(template, replicas=3)], name)])
         yield pods
 

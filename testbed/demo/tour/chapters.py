@@ -74,25 +74,18 @@ class Tour:
         self.state.add_chapter(Chapter("4. A mistake is caught", [exhibit]))
 
     def show_policy(self) -> None:
-        """Show the defaults that a web pod has from the policy, which is in force already, and a refusal."""
+        """Show the policy, which is in force already, and a refusal."""
         text = scene.POLICY.read_text()
         rules = Exhibit(
             f"The ConfigMap {POLICY_CONFIG_MAP} has rules for all namespaces. The demo has set this one first:",
             source=text[text.index("rules:") :].splitlines(),
         )
-        command = f"habitat-webhook explain deployment/{scene.WEB} | grep 'rule platform'"
-        explanation = self._run("", command.partition(" | ")[0], expected="platform")
-        defaults = Exhibit(
-            "So other pods cannot read a service's configuration, and a change takes effect in a rollout:",
-            command=command,
-            output=[" ".join(line.split()) for line in explanation.output if "rule platform" in line],
-        )
         refusal = self._expect_refusal("A workload that breaks the rule is refused:", "unstable.yaml")
-        self.state.add_chapter(Chapter("5. Set a cluster-wide policy", [rules, defaults, refusal]))
+        self.state.add_chapter(Chapter("5. Set a cluster-wide policy", [rules, refusal]))
 
-    def _run(self, text: str, command: str, expected: str = "") -> Exhibit:
+    def _run(self, text: str, command: str) -> Exhibit:
         completed = self.shell.run(shlex.split(command))
-        if completed.returncode or expected not in completed.stdout:
+        if completed.returncode:
             raise TaskError(f"`{command}` had an unexpected result: {completed.stdout}{completed.stderr}")
         return Exhibit(text, command=command, output=completed.stdout.splitlines())
 

@@ -12,6 +12,7 @@ from webhook.rings.configuration import sources
 from webhook.rings.core.pods import PEERS_MANAGER
 
 FLAGS = ("--wave-seconds=0.2",)
+LIVE = {"config_update": "live"}
 pytestmark = pytest.mark.usefixtures("leader")
 
 
@@ -40,7 +41,7 @@ def patches(rings: Installation, namespace: str, manager: str) -> list[Request]:
 def test_generation_comes_with_the_first_peers_and_follows_the_config_map(rings: Installation, namespace: str) -> None:
     generation = write(rings, namespace, "settings", "a = 1")
     since = resource_version(rings, namespace)
-    rings.deploy(namespace, "redis", 1, ring="payments", config_map="settings")
+    rings.deploy(namespace, "redis", 1, ring="payments", config_map="settings", **LIVE)
     wait_for_generation(rings, namespace, generation, 1)
     [alone] = patches(rings, namespace, CONFIG_MANAGER)
     rings.scale(namespace, "redis", 4)
@@ -58,12 +59,12 @@ def test_generation_comes_with_the_first_peers_and_follows_the_config_map(rings:
 
 def test_secret_is_followed_with_the_setting_only(rings: Installation, namespace: str, leader: Leader) -> None:
     write(rings, namespace, "settings", "a = 1", "Secret")
-    rings.deploy(namespace, "redis", 4, ring="payments", ring_key="none", config_secret="settings")
+    rings.deploy(namespace, "redis", 4, ring="payments", ring_key="none", config_secret="settings", **LIVE)
     rings.wait_for_ring(namespace, 4)
     second = write(rings, namespace, "settings", "a = 2", "Secret")
     # Once this later change has been seen, the change of the Secret would have been seen too.
     other = write(rings, namespace, "other", "b = 1")
-    rings.deploy(namespace, "other", 1, discovery="none", config_map="other")
+    rings.deploy(namespace, "other", 1, discovery="none", config_map="other", **LIVE)
     wait_for_generation(rings, namespace, other, 1, "other")
     assert generations(rings, namespace) == [None] * 4
     assert not requests(rings, namespace, "get", "secrets")

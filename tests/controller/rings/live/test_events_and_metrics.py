@@ -34,7 +34,9 @@ def ring(rings: Installation, ring_controller: ControllerProcess) -> Iterator[st
     with rings.namespace() as namespace:
         config_map = ("create", "configmap", "partitur", "--from-literal=user.toml=a=1", f"--namespace={namespace}")
         rings.cluster.kubectl(*config_map)
-        rings.deploy(namespace, APPLICATION, 4, ring=RING, ring_key="managed", config_map="partitur")
+        rings.deploy(
+            namespace, APPLICATION, 4, ring=RING, ring_key="managed", config_map="partitur", config_update="live"
+        )
         rings.wait_for_ring(namespace, 4)
         for reason in ("RingFormed", "RingKeyCreated"):
             wait_for_event(rings, namespace, reason, "Service")
