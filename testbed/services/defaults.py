@@ -84,6 +84,7 @@ def _example(run: Run, file: Path) -> Iterator[Callable[[], list[Pod]]]:
             workload.annotations.setdefault("habitat.sh/license", "accept-no-persist")
             if binds := workload.annotations.get("habitat.sh/bind"):  # The web server knows only this name.
                 workload.annotations["habitat.sh/bind"] = "cache:" + binds.split(",")[0].partition(":")[2]
+            spec["containers"].sort(key=lambda each: each["name"] != workload.annotations.get("habitat.sh/container"))
             for container in (*spec["containers"], *spec.get("initContainers", ())):
                 if not container["image"].startswith("registry.example.com/"):
                     container |= {"command": ["/bin/sleep", "600"], "args": []}

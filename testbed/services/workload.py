@@ -64,8 +64,11 @@ class Pod:
 
     @property
     def container(self) -> Manifest:
-        """Return the status of the Supervisor's container."""
-        return next(iter(self.raw["status"].get("containerStatuses", ())), {})
+        """Return the status of the Supervisor's container, which is the first one."""
+        name = self.raw["spec"]["containers"][0]["name"]
+        return next(
+            (status for status in self.raw["status"].get("containerStatuses", ()) if status["name"] == name), {}
+        )
 
     @property
     def restarts(self) -> int:
