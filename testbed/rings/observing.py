@@ -86,15 +86,18 @@ def wait_for_event(rings: Installation, namespace: str, reason: str, kind: str, 
 def leaked_key_parts(
     rings: Installation, process: ControllerProcess, namespace: str, secrets: list[Object]
 ) -> list[str]:
-    """Return the parts of these keys that are in the controller's log or metrics, or in Events, pods, or Services."""
+    """Return the parts of these keys and tokens in the controller's log or metrics, or in Events, pods, or Services."""
     output = process.output.read_text() + process.get("/metrics")[1]
     paths = [f"/api/v1/namespaces/{namespace}/{resource}" for resource in ("pods", "services")]
     for path in ("/apis/events.k8s.io/v1/events", "/api/v1/events", *paths):
         output += json.dumps(admin_request(rings, "GET", path))
     encodings = []
     for secret in secrets:
-        material = ring_keys.read(secret).material
-        encodings += [base64.b64encode(material).decode(), material.hex(), secret["data"]["ring-key"]]
+        if token := secret["data"].get("token"):
+            encodings += [token, base64.b64decode(token).decode()]
+        else:
+            material = ring_keys.read(secret).material
+            encodings += [base64.b64encode(material).decode(), material.hex(), secret["data"]["ring-key"]]
     return [part for text in encodings for part in (text[:12], text[-12:]) if part in output]
 
 

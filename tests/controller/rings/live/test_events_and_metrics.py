@@ -96,7 +96,7 @@ def test_metrics_have_the_values_of_the_ring(ring: str, ring_controller: Control
         "peers_written_seconds_count"
     )
     assert ring_controller.metric("writes_total", kind="peers", result="ok") >= 4
-    assert ring_controller.metric("writes_total", kind="secret", result="ok") == 1
+    assert ring_controller.metric("writes_total", kind="secret", result="ok") == 2  # the key and the token
     assert ring_controller.metric("writes_total", kind="service", result="ok") >= 2
     assert ring_controller.metric("writes_total", result="error") == 0
     assert ring_controller.metric("api_calls_total", verb="create", resource="services", status="201") == 1

@@ -59,7 +59,7 @@ def test_pod_without_a_shell_gets_an_event_that_names_the_annotation(rings: Inst
         kubectl("patch", "pod", name, "--subresource=status", "--type=merge", f"--patch={status}")
         rings.cluster.apply(json.dumps(probe_event(rings.cluster.get("pod", name, "-n", namespace), message)))
     with leading(rings, "--injection-check=0.5"):
-        wait_for_event(rings, namespace, "StartupProbeFails", "Pod", note="habitat.sh/ready-port")
+        wait_for_event(rings, namespace, "StartupProbeFails", "Pod", note="habitat.sh/entrypoint")
     assert {event["regarding"]["name"] for event in events(rings, namespace, "StartupProbeFails", "Pod")} == {
         "b-no-shell"
     }
