@@ -9,19 +9,21 @@ from testbed.servers.later_webhook import later_webhook
 from webhook.common.names.keys import EVICTABLE_VOLUMES
 from webhook.inject import known_scripts, uninject
 
-ANNOTATIONS = {"habitat.sh/package": "acme/web", "habitat.sh/files-secret": "files"}
-HOOK = {"preStop": {"exec": {"command": ["/bin/sh", "-c", "sleep 2"]}}}
+ANNOTATIONS = {"habitat.sh/package": "acme/web", "habitat.sh/files-secret": "files", "habitat.sh/gateway-auth": "none"}
 
 
 @pytest.mark.parametrize("repeats", [False, True], ids=["called once", "called last"])
 def test_pod_keeps_its_sleep_behind_a_webhook_with_older_types(repeats, installed, tmp_path) -> None:
-    cluster = installed.cluster
+    """Only a pod without a shell gets the sleep action."""
+    annotations = {"habitat.sh/service": "web", "habitat.sh/entrypoint": "custom", "habitat.sh/gateway-auth": "none"}
+    cluster, pod = installed.cluster, annotated_pod(annotations)
+    pod["spec"]["containers"][0]["command"] = ["hab", "sup", "run", "acme/web"]
     with (
         installed.namespace() as namespace,
         later_webhook(cluster, namespace, others.drop_sleep_action, tmp_path, repeats=repeats),
     ):
-        [container] = dry_run(cluster, namespace, annotated_pod(ANNOTATIONS))["spec"]["containers"]
-    assert container["lifecycle"] == HOOK
+        [container] = dry_run(cluster, namespace, pod)["spec"]["containers"]
+    assert container["lifecycle"] == {"preStop": {"exec": {"command": ["/bin/sh", "-c", "sleep 2"]}}}
 
 
 def test_pod_is_accepted_behind_a_webhook_that_merges_its_command_into_our_hook(installed, tmp_path) -> None:
@@ -56,7 +58,7 @@ def test_pod_keeps_its_args_and_probes_behind_a_webhook_that_changes_everything(
     assert (container["command"], container["args"]) == ([others.LOADER], ["/init.sh", *alone["args"]])
     assert container["readinessProbe"]["httpGet"]["port"] == 15020
     assert known_scripts.of_startup_probe(container["startupProbe"], None).checks_process
-    assert container["lifecycle"] == HOOK
+    assert container["lifecycle"] == alone["lifecycle"]
     restored = [(copier["image"], copier["securityContext"]["seccompProfile"]) for copier in copiers]
     assert restored == [(container["image"], {"type": "RuntimeDefault"})] * 2
 

@@ -91,7 +91,7 @@ def test_kubectl_prints_every_problem(installed: Installed) -> None:
 def test_edited_copy_of_a_stored_pod_follows_its_edits(installed: Installed) -> None:
     with installed.namespace() as namespace:
         pod = annotated_pod()
-        pod["metadata"]["annotations"]["habitat.sh/files-secret"] = "files"
+        pod["metadata"]["annotations"] |= {"habitat.sh/files-secret": "files", "habitat.sh/gateway-auth": "none"}
         stored = dry_run(installed.cluster, namespace, pod)
         copied = {**pod, "metadata": {**pod["metadata"], "annotations": stored["metadata"]["annotations"]}}
         copied["metadata"]["labels"] = stored["metadata"]["labels"]
