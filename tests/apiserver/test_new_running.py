@@ -16,6 +16,7 @@ from testbed.controlplane.client import Cluster
 from testbed.controlplane.config import write_kubeconfig
 from testbed.processes.command_line import error_message, inject, parse_yaml_stream, run
 from testbed.servers.scripted import Request, scripted
+from webhook.common.manifests.substitution import DISABLED, MARKER
 
 CLIENT_SIDE, SERVER_SIDE = ("apply", "--openapi-patch=false"), ("apply", "--server-side", "--force-conflicts")
 POSTGRESQL = LINES["postgresql13"][:-2]
@@ -123,7 +124,9 @@ def test_password_in_another_kind_of_volume_stays(owner, source):
 def test_manifest_that_was_injected_by_the_command_line_gets_no_stale_injection(owner):
     first = owner.new(*LINES["web"])
     owner.send(parse_yaml_stream(inject(yaml.safe_dump_all(first)).stdout))
-    assert owner.new(*LINES["web"]) == first
+    again = owner.new(*LINES["web"])
+    assert again[0]["metadata"].pop("annotations") == {MARKER: DISABLED}
+    assert again == first
 
 
 def test_stateful_set_that_was_deleted_without_its_pods_keeps_its_size(owner):
