@@ -20,11 +20,19 @@ GATEWAY_PORT = 9631
 class Process(Supervisor):
     """Runs on the loop's thread. `command` is the parsed command line, and `options` are those of `Supervisor`.
 
-    If `blocked` is set, connections to the gateway time out.
+    If `blocked` is set, connections to the gateway time out. `in_pod` means that it has a network of its own, in which
+    the gateway listens on all addresses.
     """
 
     def __init__(
-        self, network: LoopNetwork, address: str, command: Running, *, blocked: bool = False, **options: Any
+        self,
+        network: LoopNetwork,
+        address: str,
+        command: Running,
+        *,
+        blocked: bool = False,
+        in_pod: bool = False,
+        **options: Any,
     ) -> None:
         self.command, flags = command, command.flags
         _, gossip_port = flags["listen-gossip"]
@@ -42,7 +50,7 @@ class Process(Supervisor):
             waits_for_binds=flags["binding-mode"] == "strict",
             **options | ({} if flags["peer-watch-file"] else {"file": None}),
         )
-        gateway = Port(network.loop, address, GATEWAY_PORT, self._serve_gateway)
+        gateway = Port(network.loop, "" if in_pod else address, GATEWAY_PORT, self._serve_gateway)
         gossip = Port(network.loop, address, gossip_port, self._serve_gossip)
         self._ports = [gateway, gossip]
         if blocked:  # A NetworkPolicy applies before the process listens.

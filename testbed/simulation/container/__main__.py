@@ -39,6 +39,7 @@ def _start(network: PodNetwork, address: str, command: Running) -> Process:
         network,
         address,
         command,
+        in_pod=True,
         hostname=socket.gethostname(),
         file=lambda: Path(command.flags["peer-watch-file"]).read_text(),
         exited=os._exit,
