@@ -83,7 +83,7 @@ NEEDED = {
     "a file for the group": {"volumes": {"b": {"secret": {"defaultMode": 0o440}}}, "sidecar": mounting("key", "b")},
     "a token that belongs to root": {"spec": {"securityContext": {"runAsUser": 0}}},
     "other supplemental groups": {"spec": {"securityContext": {"supplementalGroups": [7]}}},
-    "no shell": {"command": ["/start"], "options": {"entrypoint": "custom"}},
+    "no shell": {"command": ["/start"], "options": {"entrypoint": "custom", "gateway-auth": "none"}},
 }
 
 
