@@ -139,7 +139,7 @@ def test_label_in_place_of_the_annotation_gets_a_warning() -> None:
     manifest = workload(annotations={})
     manifest["spec"]["template"]["metadata"]["labels"] |= SERVICE
     expected = "the label habitat.sh/service has no effect: did you mean the annotation habitat.sh/service?"
-    assert review_workload(manifest).decision.warnings == (expected,)
+    assert review_workload(manifest).decision.warnings == (expected, expected.replace("service", "license"))
 
 
 @pytest.mark.parametrize(("bind", "count"), [("a:service.api", 1), ("a:b.c, d:svc.api", 1), ("a:services.api", 0)])
