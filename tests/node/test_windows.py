@@ -177,10 +177,7 @@ def test_login_plugin_may_be_a_script(user: User, shop: Pods, command: str) -> N
 
 
 def test_leader_group_is_shown_and_switched_over(user: User, shop: Pods) -> None:
-    manifests = example.manifests()
-    # The policy would close the gateway, which these simulated Supervisors cannot do.
-    manifests[0]["spec"]["template"]["metadata"]["annotations"]["habitat.sh/gateway-auth"] = "none"
-    shop.apply(manifests)
+    shop.apply(example.manifests())
     group = example.Group(shop)
     target = group.wait_until_settled()[1]["metadata"]["name"]
     status = ("status", "-n", shop.namespace)
