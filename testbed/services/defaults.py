@@ -1,4 +1,4 @@
-"""Test that a pod for which nobody has set anything leaks nothing, and fails no request."""
+"""Test that a pod with the default settings leaks nothing, and fails no request."""
 
 import contextlib
 import functools

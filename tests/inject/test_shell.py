@@ -52,5 +52,5 @@ def test_configuration_is_copied_by_default_wherever_an_init_container_can_do_th
 ):
     pod = patched(a_pod(with_redis(config_secret="s", **options), **container), in_shop(**defaults))
     volume = mounts(pod["spec"]["containers"][0])["/hab/user/redis/config"]
-    is_requested = defaults and "config_update" not in options  # Whoever has set that default vouches for the shell.
+    is_requested = defaults and "config_update" not in options  # A default that a user has set implies a shell.
     assert volume == ("habitat-config-copy" if is_copied or is_requested else "habitat-config")
