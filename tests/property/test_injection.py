@@ -62,6 +62,7 @@ def test_injection_is_idempotent_and_reversible(case: Case) -> None:
 
 
 SIDECAR = {"name": "late-sidecar", "image": "example/sidecar:1"}
+NOT_FORWARDED = " forwarded=\\n"
 
 
 def _front(pod: Pod, key: str, item: dict[str, Any]) -> None:
@@ -90,6 +91,12 @@ def test_injection_stays_current_after_another_injector(case: Case) -> None:
         pod = copy.deepcopy(once)
         change(pod)
         again = inject(pod)
+        if name == "a container in front" and NOT_FORWARDED in json.dumps(pod["spec"]):
+            # That container may be a tunnel, so a port on loopback now counts. Nothing else may change.
+            expected = json.loads(json.dumps(pod["spec"]).replace(NOT_FORWARDED, " forwarded=1\\n"))
+            pod = apply(pod, again.operations)
+            assert pod["spec"] == expected
+            again = inject(pod)
         assert (again.reason, again.operations) == (Reason.ALREADY_CURRENT, []), name
 
 

@@ -92,7 +92,7 @@ def plan(
 
 
 def _any_port_step(pod: Mapping[str, Any], target: Target, spec: SupervisorSpec, declared: Sequence[int]) -> str:
-    """Return the commands that require a port which other pods can reach. They ignore what other webhooks add later."""
+    """Return the commands that require a port which other pods can reach. An unknown container may be a tunnel."""
     neighbors = (other.get("name") for other in sequence(mapping(pod, "spec"), "containers"))
     return _CHECK_ANY_PORT.render(
         supervisor=_pattern(_supervisor_ports(spec)),
