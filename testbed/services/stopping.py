@@ -9,10 +9,7 @@ import time
 from collections.abc import Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 
-import yaml
-
 from testbed.installation.manifests import parse
-from testbed.manual.page import passage
 from testbed.releases import LAST_RELEASE
 from testbed.services import containers, nodes, previous
 from testbed.services.clients import FAILURES
@@ -157,9 +154,23 @@ def _liveness(run: Run, name: str, user: str) -> Result:
 
 
 def _own_hook(run: Run, name: str, user: str) -> Result:
-    worker = _worker(run, user, REQUEST_SECONDS)
-    example = passage("stopping.md", "stop-the-service-in-your-own-hook").split("```")[1]
-    worker.container.update(yaml.safe_load(example.removeprefix("yaml")))
+    """Stop a worker with SIGINT, which a shell's background process would ignore, after a hook of the pod's own."""
+    script = _WORKER.replace("@SECONDS@", str(SAVE_SECONDS)).replace("USR1", "INT")
+    worker = _web(run, user, DEFAULT_GRACE_SECONDS, {"hooks/run": script, "SHUTDOWN_SIGNAL": "INT\n"})
+    worker.container["lifecycle"] = {"preStop": {"exec": {"command": ["sh", "-c", f"sleep 2; echo hook >>{_JOURNAL}"]}}}
+    return _finishes(name, worker, functools.partial(_delete, worker), "hook INT finished")
+
+
+def _native_sidecar(run: Run, name: str, user: str) -> Result:
+    """Delete a pod whose main container needs the service for 4 seconds more."""
+    worker = _worker(run, user, SAVE_SECONDS, DEFAULT_GRACE_SECONDS)
+    sidecar, pod = worker.container, worker.spec["template"]["spec"]
+    request = f"wget -q -O /dev/null http://127.0.0.1:{HTTP_PORT}/"
+    script = f"trap 'sleep 4; {request} || sleep 60; exit' TERM; sleep 3600 & wait"
+    main = {key: sidecar[key] for key in ("image", "securityContext", "resources") if key in sidecar}
+    worker.annotations["habitat.sh/container"] = sidecar["name"]
+    pod["initContainers"] = [sidecar | {"restartPolicy": "Always"}]
+    pod["containers"] = [main | {"name": "main", "command": ["sh", "-c", script]}]
     return _finishes(name, worker, functools.partial(_delete, worker))
 
 
@@ -290,6 +301,7 @@ _OPERATIONS: dict[str, Operation] = {
     "without-exec": _by_default,
     "liveness": _liveness,
     "own-hook": _own_hook,
+    "native-sidecar": _native_sidecar,
     "timeout": _timeout,
     "post-stop": _post_stop,
     "hung-supervisor": _hung_supervisor,

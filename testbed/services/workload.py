@@ -64,11 +64,11 @@ class Pod:
 
     @property
     def container(self) -> Manifest:
-        """Return the status of the Supervisor's container, which is the first one."""
-        name = self.raw["spec"]["containers"][0]["name"]
-        return next(
-            (status for status in self.raw["status"].get("containerStatuses", ()) if status["name"] == name), {}
-        )
+        """Return the status of the Supervisor's container, which is the first one unless the pod names another."""
+        named = self.raw["metadata"].get("annotations", {}).get("habitat.sh/container")
+        name, status = named or self.raw["spec"]["containers"][0]["name"], self.raw["status"]
+        statuses = (*status.get("containerStatuses", ()), *status.get("initContainerStatuses", ()))
+        return next((each for each in statuses if each["name"] == name), {})
 
     @property
     def restarts(self) -> int:

@@ -6,7 +6,7 @@ import pytest
 
 from testbed.samples.pods import a_pod, injected, patched, with_redis
 from tests.admission.policy.helpers import inject_with_rule
-from tests.support.script_facts import hook_facts
+from tests.support.script_facts import hook_facts, launch_facts
 from webhook.inject import apply, inject, uninject
 
 OWN_HOOK = {"exec": {"command": ["drain"]}}
@@ -165,6 +165,8 @@ def test_hook_follows_an_edited_grace_period() -> None:
 
 LONG, LONG_GRACE = with_redis(shutdown_timeout="45"), {"terminationGracePeriodSeconds": 60}
 SIDECAR = {"name": "redis", "image": "i", "restartPolicy": "Always"}
+CUSTOM = with_redis(entrypoint="custom", gateway_auth="none")
+OWN_LAUNCHER = {"name": "HAB_LAUNCH_BINARY", "value": "/launcher"}
 UNLOAD = {"exec": {"command": ["sh", "-c", "hab svc unload core/redis"]}}
 
 
@@ -177,26 +179,41 @@ def with_own_hook(hook: Any, grace: int = 60, **annotations: str) -> dict[str, A
     ("pod", "advice"),
     [
         (a_pod(LONG), "set terminationGracePeriodSeconds to 48"),
-        (a_pod(LONG, spec=LONG_GRACE, lifecycle={"preStop": OWN_HOOK}), "with `hab svc unload ORIGIN/NAME`"),
-        (a_pod(LONG, spec=LONG_GRACE, lifecycle={"preStop": UNLOAD}), None),
-        (with_own_hook({"sleep": {"seconds": 25}}), 'pre-stop-sleep: "25"'),
-        (with_own_hook(["sleep", "25"]), 'pre-stop-sleep: "25"'),
-        (with_own_hook(["/bin/bash", "-c", "/bin/sleep 25s\n"], 900), 'pre-stop-sleep: "25"'),
-        (with_own_hook(["sleep", "25"], topology="leader", shutdown_timeout="60"), 'pre-stop-sleep: "25"'),
-        (with_own_hook(["sh", "-c", "deregister; sleep 25"]), "with `hab svc unload ORIGIN/NAME`"),
-        (with_own_hook({"httpGet": {"port": 80}}), "with `hab svc unload ORIGIN/NAME`"),
-        (with_own_hook(["sleep", "51"]), None),
-        (with_own_hook(["sleep", "5"], 30), 'pre-stop-sleep: "5"'),
-        (with_own_hook(["sleep", "25"], shutdown_timeout="8"), None),
-        (a_pod(with_redis(entrypoint="custom", gateway_auth="none"), spec=LONG_GRACE, command=["/start"]), "no shell"),
-        (
-            a_pod(LONG | {"habitat.sh/container": "redis"}, image="app", spec={"initContainers": [SIDECAR]}),
-            "native sidecar",
-        ),
+        (with_own_hook(["sleep", "25"], shutdown_timeout="45"), "set terminationGracePeriodSeconds to 71"),
+        (a_pod(CUSTOM, spec=LONG_GRACE, command=["/start"]), "no shell"),
+        (a_pod(CUSTOM | LONG, spec=LONG_GRACE, command=["/start"], lifecycle={"preStop": OWN_HOOK}), "[/init.sh]"),
+        (a_pod(CUSTOM | LONG, spec=LONG_GRACE, command=["/start"], lifecycle={"preStop": UNLOAD}), None),
+        (a_pod(LONG, spec=LONG_GRACE, env=[OWN_LAUNCHER], lifecycle={"preStop": OWN_HOOK}), "HAB_LAUNCH_BINARY"),
     ],
 )
 def test_service_that_does_not_get_its_time_gets_advice(pod: dict[str, Any], advice: str | None) -> None:
     assert [advice in text for text in inject(pod).advice] == ([True] if advice else [])
+
+
+@pytest.mark.parametrize(
+    ("pod", "seconds"),
+    [
+        (with_own_hook(["sleep", "5"], 30), 30),
+        (with_own_hook({"sleep": {"seconds": 25}}), 60),
+        (with_own_hook({"httpGet": {"port": 80}}, shutdown_timeout="20"), 20),
+        (with_own_hook(UNLOAD), 60),
+        (with_own_hook(["sleep", "25"], topology="leader", shutdown_timeout="60"), 60),
+        (a_pod(with_redis(container="redis"), image="app", spec={"initContainers": [SIDECAR]}), 30),
+        (with_own_hook(["true"], 0), 0),
+        (with_grace(60, topology="leader"), 0),
+    ],
+)
+def test_launch_script_stops_the_service_if_the_hook_cannot(pod: dict[str, Any], seconds: int) -> None:
+    result = patched(pod)
+    assert launch_facts(result).stop_seconds == seconds
+    assert (inject(pod).advice, inject(result).operations, uninject(result)) == ((), [], pod)
+
+
+@pytest.mark.parametrize("grace", [30, 60])
+def test_rule_that_limits_the_timeout_refuses_no_pod_with_its_own_hook(grace: int) -> None:
+    pod = with_own_hook(["sleep", "5"], grace)
+    outcome = inject_with_rule("allow: {shutdown-timeout: {max: 8}}", pod)
+    assert (outcome.problems, launch_facts(apply(pod, outcome.operations)).stop_seconds) == ((), 0)
 
 
 @pytest.mark.parametrize(("action", "seconds"), [("enforce", 0), ("warn", 30)])

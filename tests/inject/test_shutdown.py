@@ -12,7 +12,9 @@ from pathlib import Path
 import pytest
 
 from testbed.controlplane.client import wait_for
+from testbed.samples.pods import a_pod, patched, with_redis
 from tests.support.platforms import needs_proc
+from webhook.common.names.keys import LAUNCH_SCRIPT
 from webhook.inject import shutdown
 
 SHELLS = [shell for shell in (["sh"], ["busybox", "sh"]) if shutil.which(shell[0])]
@@ -152,3 +154,65 @@ def test_hook_waits_while_the_gateway_asks_for_that(shell, responses, requests, 
     script = shutdown.script(0, shutdown.handover_step("./gateway", 30)).replace("/hab/", f"{tmp_path}/")
     subprocess.run([*shell, "-c", script.replace("/proc/uptime", "uptime")], cwd=tmp_path, check=True, timeout=30)
     assert len((tmp_path / "requests").read_text()) == requests
+
+
+# Like the launcher, it blocks its signals, and its service inherits those that are ignored.
+HAB = """
+import os, signal, subprocess, sys
+if sys.argv[1] == "svc":
+    os.remove("redis.spec")
+    os.killpg(int(open("../../../service-pid").read()), signal.SIGINT)
+    sys.exit()
+service = subprocess.Popen(["sh", "-c", "echo $$ >service-pid; exec sh service"], process_group=0)
+signals = {signal.SIGHUP, signal.SIGTERM, signal.SIGCHLD}
+signal.pthread_sigmask(signal.SIG_BLOCK, signals)
+print(os.getpid(), end="", file=open("launcher/PID", "w"), flush=True)
+print(sys.argv[1:], file=sys.stderr, flush=True)
+while True:
+    received = signal.sigwait(signals)
+    if service.poll() == -signal.SIGKILL:
+        sys.exit(86)
+    if received != signal.SIGCHLD:
+        print("launcher", received.name, file=open("journal", "a"), flush=True)
+    if received == signal.SIGTERM:
+        sys.exit()
+"""
+SAVES = "trap 'sleep 0.1; echo saved >>journal; exit' INT; touch started; while :; do sleep 0.05; done"
+
+
+@pytest.fixture(params=[*SHELLS, ["bash"]], ids=" ".join)
+def container(request, tmp_path: Path) -> Iterator[subprocess.Popen]:
+    """Run the launch script of a container that has its own hook."""
+    pod = patched(a_pod(with_redis(), lifecycle={"preStop": {"sleep": {"seconds": 5}}}))
+    write(tmp_path / "launch", pod["metadata"]["annotations"][LAUNCH_SCRIPT].replace("/hab/", f"{tmp_path}/"))
+    write(tmp_path / "bin/hab", f"#!{sys.executable} -IS{HAB}")
+    write(tmp_path / "service", SAVES)
+    for name in ("sup/default/specs/redis.spec", "launcher/PID", "journal"):
+        write(tmp_path / name, "")
+    command = ["env", "--default-signal", f"PATH={tmp_path}/bin:{os.environ['PATH']}", *request.param]
+    with (
+        (tmp_path / "log").open("w") as log,
+        subprocess.Popen([*command, "launch", "run", "a b"], cwd=tmp_path, stderr=log, process_group=0) as process,
+    ):
+        wait_for("the service", lambda: (tmp_path / "started").exists() and (tmp_path / "log").read_text())
+        yield process
+        for group in (process.pid, int((tmp_path / "service-pid").read_text())):
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(group, signal.SIGKILL)
+
+
+@needs_proc
+def test_launch_script_stops_the_service_before_the_launcher(container: subprocess.Popen, tmp_path: Path) -> None:
+    container.send_signal(signal.SIGUSR1)
+    container.send_signal(signal.SIGHUP)
+    wait_for("the launcher's signal", (tmp_path / "journal").read_text)
+    container.terminate()
+    assert container.wait(30) == 0
+    assert (tmp_path / "journal").read_text().splitlines() == ["launcher SIGHUP", "saved", "launcher SIGTERM"]
+    assert (tmp_path / "log").read_text() == "['sup', 'run', 'a b']\n"
+
+
+@needs_proc
+def test_launch_script_exits_with_the_code_of_the_launcher(container: subprocess.Popen, tmp_path: Path) -> None:
+    os.killpg(int((tmp_path / "service-pid").read_text()), signal.SIGKILL)
+    assert container.wait(30) == 86

@@ -305,7 +305,8 @@ class _Injection:
         self, spec: SupervisorSpec, target: Target, own_settings: ContainerSettings
     ) -> tuple[dict[str, str], Shell]:
         """Add the operations for each part of the pod. Return the annotations that the record lists, and the shell."""
-        settings, container, patch, collector = self.context.settings, target.container, self.patch, self.collector
+        settings, rules = self.context.settings, self.context.rules
+        container, patch, collector = target.container, self.patch, self.collector
         if self.pod.get("metadata") is None:
             patch.add("/metadata", {})
             patch.created.append("metadata")
@@ -329,7 +330,7 @@ class _Injection:
         filesystem.check_mounts(target, self.spec, spec, identity, storage, collector)
         copier = files.build_copier(target, identity, spec.options, shell, settings, once=copies_once)
         copy = image_files.prepare(copy_shell, spec.service, target, self.pod, identity, storage, settings)
-        script = launch_script.prepare(patch, spec, target, self.pod, shell, copy, storage, collector)
+        script = launch_script.prepare(patch, spec, target, self.pod, shell, copy, storage, rules, collector)
 
         # Configure the Supervisor through the container's args and environment.
         ring = Ring.from_label(spec.options.ring, self.context.namespace)
@@ -361,7 +362,7 @@ class _Injection:
             ports.check_neighbors(neighbors, spec, collector)
             check_other_supervisors(neighbors, collector)
         probes.write(patch, target, new_probes)
-        rules, as_command = self.context.rules, self.earlier.avoids_sleep_action
+        as_command = self.earlier.avoids_sleep_action
         lifecycle.write(patch, target, self.spec, spec, shell, rules, collector, as_command=as_command)
         volumes.write(patch, target, self.spec, storage, collector, size_limit=settings.empty_dir_size_limit)
         first = fs_group.write(

@@ -9,6 +9,7 @@ The pod carries `scripts/launch.sh` in an annotation, which the kubelet projects
 | `saved_state.py` | in a leader group with data, with `habitat.sh/wait-for-ring`, or if /hab/sup is a volume |
 | `ring_wait.py` | with `habitat.sh/wait-for-ring` |
 | `config_script.py` | with `habitat.sh/config-from-env` |
+| `lifecycle.py` | with its own `preStop` hook, or as a native sidecar |
 """
 
 import re
@@ -18,9 +19,10 @@ from typing import Any
 from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.keys import AWAITED_MEMBERS, LAUNCH_SCRIPT
 from webhook.common.objects.raw import annotations_of, mapping, sequence, string
-from webhook.inject import config_script, ring_wait, saved_state, volume_owner
+from webhook.inject import config_script, lifecycle, ring_wait, saved_state, volume_owner
 from webhook.inject.annotations.config_from_env import CONFIG_FROM_ENV, LAUNCHER_VARIABLE, build_template
 from webhook.inject.annotations.consistency import config_variable
+from webhook.inject.annotations.context import Rules
 from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.annotations.spec import SupervisorSpec
 from webhook.inject.annotations.variables import escape_references
@@ -40,7 +42,7 @@ SCRIPT_PATH = f"/{SCRIPT_VOLUME}/launch"
 _ABSOLUTE_PATH = re.compile(r"/[\w./+-]{1,120}", re.ASCII)
 _BYPASSES_HAB = re.compile(r"(?<![\w.-])hab-(?:launch|sup)(?![\w./-])")
 _OWN_SHARED_MEMORY = "mount an emptyDir with medium: Memory at /dev/shm"
-_SCRIPT = Script("launch.sh")
+_SCRIPT, _LAUNCH, _LAUNCH_AND_STOP = Script("launch.sh"), Script("launch-hab.sh"), Script("launch-stop.sh")
 
 Fields = Mapping[str, Any]
 
@@ -53,6 +55,7 @@ def prepare(
     shell: Shell,
     copy: Copy,
     storage: Storage,
+    rules: Rules,
     collector: ProblemCollector,
 ) -> dict[str, str]:
     """Add the volume for the script to `storage`, and return the annotation that has the script, if there is one."""
@@ -64,6 +67,7 @@ def prepare(
     would_resume = is_replicated and on_volume
     path, obstacle = shell.path, _obstacle(container, has_shell=bool(shell.path))
     waits = spec.waits_for_ring and ring_wait.can_wait(spec, pod_spec, storage, obstacle, collector)
+    stop = lifecycle.stop_on_signal(target, pod_spec, spec, obstacle, rules, collector)
     if obstacle:
         if would_resume:
             collector.advise(PodWarning.LEADER_RESUMES, cure=obstacle)
@@ -88,13 +92,16 @@ def prepare(
         steps.append(ring_wait.step(spec, f"/{SCRIPT_VOLUME}"))
         members = {"fieldPath": f"metadata.annotations['{AWAITED_MEMBERS}']"}
         files.append({"path": ring_wait.MEMBERS_FILE, "fieldRef": members})
-    if not any(steps):
+    if not any(steps) and not stop.commands:
         return {}
+    launch = _LAUNCH.render()
+    end = _LAUNCH_AND_STOP.render(stop=stop.commands.rstrip(), launch=launch.rstrip()) if stop.commands else launch
     storage.add_volume(SCRIPT_VOLUME, {"downwardAPI": {"items": files}})
     storage.add_mount(SCRIPT_VOLUME, f"/{SCRIPT_VOLUME}", read_only=True)
     interpreter = path if _ABSOLUTE_PATH.fullmatch(path) and not options.config_from_env else DEFAULT_PATH
-    script = f"#!{interpreter}\n" + _SCRIPT.render(steps="".join(steps).rstrip())
+    script = f"#!{interpreter}\n" + _SCRIPT.render(steps="".join(steps).rstrip()) + end
     facts = ScriptFacts(
+        stop_seconds=stop.seconds,
         renews_member_id=rejoins or keeps_applied or on_volume,
         rejoins=rejoins,
         orders_member_ids=rejoins,

@@ -4,6 +4,10 @@ Kubernetes stops a container and removes its endpoints at the same time, so clie
 hook sleeps for that moment. After the sleep, a pod of a leader group waits if it is still handing over. The hook then
 stops the service, which the launcher would kill after 8 seconds (`shutdown.py`).
 
+The launch script stops the service instead, on SIGTERM, if the container has its own hook. So it does in a native
+sidecar, whose hook the kubelet runs while the other containers still need the service (kubernetes/kubernetes,
+pkg/kubelet/kuberuntime/kuberuntime_container.go, `killContainer`).
+
 Without a shell, the hook is only the kubelet's own `sleep` action, which is on by default since Kubernetes 1.30. A
 webhook that was built with older Kubernetes types drops that action, and the API server refuses the empty hook. Such
 a webhook may be called again after our last call, so the hook then becomes a command.
@@ -27,6 +31,7 @@ from webhook.inject.patch import Patch
 from webhook.inject.record import InjectionRecord
 from webhook.inject.script_facts import NO_SCRIPT, ScriptFacts
 from webhook.inject.shell import DEFAULT_PATH, Shell
+from webhook.inject.shutdown import Stop
 from webhook.inject.target import Target
 
 SLEEP_SECONDS = 2
@@ -48,8 +53,8 @@ DEFAULT_GRACE_SECONDS = 30
 _SHUTDOWN_SECONDS = STOP_SECONDS + 1
 """The part of the grace period that is never used for sleeping. A Supervisor notices SIGTERM within a second."""
 
+_NO_SHELL = "the image may have no shell; add a preStop hook that stops it"
 _SLEEP_COMMAND = re.compile(r"\bsleep +([0-9]{1,9})")
-_ONLY_SLEEP = re.compile(r"(?:[\w/]*sh -\w+ )?[\w/]*\bsleep +[0-9]{1,9}s?;?\s*")
 
 
 def write(
@@ -69,26 +74,22 @@ def write(
     default = _default_seconds(pod_spec, options)
     if default == LEADER_SLEEP_SECONDS and not options.stateless:
         _check_handover_time(target, options, available, collector)
-    if "preStop" in mapping(target.container, "lifecycle"):
-        _check_own_hook(target, options, grace, shell, collector)
+    if _has_own_hook(target):
         return
-    requested = default if options.pre_stop_sleep is None else options.pre_stop_sleep
-    seconds = min(requested, available)
-    if seconds < requested and options.pre_stop_sleep is not None:
+    seconds = _sleep_before_stop(target, pod_spec, options)
+    if seconds < (requested := options.pre_stop_sleep or 0):
         collector.warn(PodWarning.PRE_STOP_SLEEP_CUT, seconds=seconds, grace=requested + _SHUTDOWN_SECONDS)
-    stops_service = _needs_script(target, options, grace, shell, collector) and not _keeps_limit(options, grace, rules)
     can_wait = seconds >= default == LEADER_SLEEP_SECONDS and bool(shell.path)
-    wait, timeout = min(available - seconds, MAX_HANDOVER_SECONDS), 0
-    steps = handover = _handover_step(target, spec, wait) if can_wait else ""
-    if stops_service:
-        _check_timeout(options, grace, seconds, collector)
-        timeout = min(options.shutdown_timeout or grace, grace, MAX_TIMEOUT_SECONDS)
-        times = {"sleep": seconds, "timeout": timeout, "grace": grace}
-        steps += shutdown.stop_step(spec.service, ctl_port=options.ctl_port, after_handover=bool(handover), **times)
+    wait = min(available - seconds, MAX_HANDOVER_SECONDS)
+    handover = _handover_step(target, spec, wait) if can_wait else ""
+    stop = Stop()
+    if not target.native_sidecar:
+        obstacle = "" if shell.path else _NO_SHELL
+        stop = _plan_stop(target, pod_spec, spec, rules, collector, obstacle=obstacle, after_handover=bool(handover))
     hook: dict[str, Any]
-    if steps:
+    if steps := handover + stop.commands:
         script = shutdown.script(seconds, steps)
-        facts = ScriptFacts(sleep_seconds=seconds, handover_seconds=wait if handover else 0, stop_seconds=timeout)
+        facts = ScriptFacts(sleep_seconds=seconds, handover_seconds=wait if handover else 0, stop_seconds=stop.seconds)
         patch.declare(script, facts)
         hook = {"exec": {"command": [shell.path, "-c", script]}}
     elif not seconds:
@@ -98,6 +99,66 @@ def write(
     else:
         hook = {"sleep": {"seconds": seconds}}
     patch.update(target.container, target.path, "lifecycle", {"preStop": hook})
+
+
+def stop_on_signal(
+    target: Target,
+    pod_spec: Mapping[str, Any],
+    spec: SupervisorSpec,
+    obstacle: str,
+    rules: Rules,
+    collector: ProblemCollector,
+) -> Stop:
+    """Return how the launch script stops the service. `obstacle` is what the pod must change to get that script."""
+    if _stops_in_hook(target):
+        return Stop()
+    return _plan_stop(target, pod_spec, spec, rules, collector, obstacle=obstacle, after_handover=False)
+
+
+def _plan_stop(
+    target: Target,
+    pod_spec: Mapping[str, Any],
+    spec: SupervisorSpec,
+    rules: Rules,
+    collector: ProblemCollector,
+    *,
+    obstacle: str,
+    after_handover: bool,
+) -> Stop:
+    """Return the commands that stop the service. Warn if the pod asks for more time than it gets."""
+    options, grace = spec.options, _grace_seconds(pod_spec)
+    if not grace or _keeps_limit(target, pod_spec, options, rules):
+        return Stop()
+    sleep = _sleep_before_stop(target, pod_spec, options)
+    if obstacle:
+        wants_more = (options.shutdown_timeout or requested_timeout(target, pod_spec, options) or 0) > STOP_SECONDS
+        if wants_more and "hab svc" not in _command_of(_own_hook(target)):
+            collector.advise(PodWarning.STOP_TIME_SHORT, seconds=STOP_SECONDS, cure=obstacle)
+        return Stop()
+    _check_timeout(options, grace, sleep, collector)
+    timeout = min(options.shutdown_timeout or grace, grace, MAX_TIMEOUT_SECONDS)
+    times = {"sleep": sleep, "timeout": timeout, "grace": grace}
+    commands = shutdown.stop_step(spec.service, ctl_port=options.ctl_port, after_handover=after_handover, **times)
+    return Stop(commands, timeout)
+
+
+def _sleep_before_stop(target: Target, pod_spec: Mapping[str, Any], options: Options) -> int:
+    if _has_own_hook(target):
+        return sleep_seconds(_own_hook(target))
+    requested = _default_seconds(pod_spec, options) if options.pre_stop_sleep is None else options.pre_stop_sleep
+    return min(requested, max(0, _grace_seconds(pod_spec) - _SHUTDOWN_SECONDS))
+
+
+def _has_own_hook(target: Target) -> bool:
+    return "preStop" in mapping(target.container, "lifecycle")
+
+
+def _own_hook(target: Target) -> Mapping[str, Any]:
+    return mapping(mapping(target.container, "lifecycle"), "preStop")
+
+
+def _stops_in_hook(target: Target) -> bool:
+    return not (_has_own_hook(target) or target.native_sidecar)
 
 
 def _handover_step(target: Target, spec: SupervisorSpec, seconds: int) -> str:
@@ -116,9 +177,9 @@ def grace_for(timeout: int, sleep: int) -> int:
 
 def requested_timeout(target: Target, pod_spec: Mapping[str, Any], options: Options) -> int | None:
     """Return the timeout that a container with a shell has requested by raising its grace period, if it has."""
-    has_own_hook, grace = "preStop" in mapping(target.container, "lifecycle"), _grace_seconds(pod_spec)
+    grace = _grace_seconds(pod_spec)
     is_raised = options.shutdown_timeout is None and grace > DEFAULT_GRACE_SECONDS
-    return grace if is_raised and not (has_own_hook or target.native_sidecar) else None
+    return grace if is_raised and _stops_in_hook(target) else None
 
 
 def _grace_seconds(pod_spec: Mapping[str, Any]) -> int:
@@ -126,64 +187,25 @@ def _grace_seconds(pod_spec: Mapping[str, Any]) -> int:
     return DEFAULT_GRACE_SECONDS if grace is None else grace
 
 
-def _keeps_limit(options: Options, grace: int, rules: Rules) -> bool:
+def _keeps_limit(target: Target, pod_spec: Mapping[str, Any], options: Options, rules: Rules) -> bool:
     """Return whether a rule forbids the default timeout. A default never makes a pod fail, so the pod then has none."""
-    is_default = options.shutdown_timeout is None and grace <= DEFAULT_GRACE_SECONDS
-    return is_default and rules.forbids("shutdown-timeout", grace)
-
-
-def _needs_script(target: Target, options: Options, grace: int, shell: Shell, collector: ProblemCollector) -> bool:
-    """Return whether the pod can have the script that stops the service. Warn if it asks for that in vain."""
-    if not grace:
-        return False
-    if target.native_sidecar:
-        # The kubelet runs its hook while the other containers still need the service (kubernetes/kubernetes,
-        # pkg/kubelet/kuberuntime/kuberuntime_container.go, `killContainer`).
-        if _has_long_timeout(options):
-            _advise_on_stop_time(collector, "a native sidecar has no more; use an ordinary container")
-        return False
-    if not shell.path and (grace > DEFAULT_GRACE_SECONDS or options.shutdown_timeout is not None):
-        _advise_on_stop_time(collector, "the image may have no shell; add a preStop hook that stops it")
-    return bool(shell.path)
-
-
-def _advise_on_stop_time(collector: ProblemCollector, cure: str) -> None:
-    collector.advise(PodWarning.STOP_TIME_SHORT, seconds=STOP_SECONDS, cure=cure)
-
-
-def _has_long_timeout(options: Options) -> bool:
-    """Return whether the pod expects more than the launcher gives. A leader group sets the timeout for its restarts."""
-    return (options.shutdown_timeout or 0) > STOP_SECONDS and options.topology != "leader"
+    is_default = options.shutdown_timeout is None and not requested_timeout(target, pod_spec, options)
+    return is_default and rules.forbids("shutdown-timeout", _grace_seconds(pod_spec))
 
 
 def _check_timeout(options: Options, grace: int, sleep: int, collector: ProblemCollector) -> None:
-    needed = grace_for(options.shutdown_timeout or 0, sleep)
-    if _has_long_timeout(options) and needed > grace:
+    """Warn if the grace period ends before the timeout. A leader group sets the timeout for its restarts."""
+    timeout = options.shutdown_timeout or 0
+    if timeout > STOP_SECONDS and options.topology != "leader" and (needed := grace_for(timeout, sleep)) > grace:
         collector.advise(PodWarning.SHUTDOWN_TIMEOUT_CUT, grace=needed)
-
-
-def _check_own_hook(target: Target, options: Options, grace: int, shell: Shell, collector: ProblemCollector) -> None:
-    """Warn if the container's own hook takes the place of a script that would give the service more time."""
-    hook = mapping(mapping(target.container, "lifecycle"), "preStop")
-    command, sleep = _command_of(hook), sleep_seconds(hook)
-    can_run_script = not target.native_sidecar and bool(shell.path)
-    # A grace period that only makes room for the hook's sleep asks for nothing.
-    has_spare_time = grace > sleep + _SHUTDOWN_SECONDS
-    would_get_more = can_run_script and has_spare_time and (options.shutdown_timeout or grace) > STOP_SECONDS
-    if "hab svc" in command or not (would_get_more or _has_long_timeout(options)):
-        return
-    if can_run_script and ("sleep" in hook or _ONLY_SLEEP.fullmatch(command)):
-        _advise_on_stop_time(collector, f'replace the container\'s preStop hook with {PREFIX}pre-stop-sleep: "{sleep}"')
-    else:
-        _advise_on_stop_time(collector, "end the container's preStop hook with `hab svc unload ORIGIN/NAME`, and wait")
 
 
 def _check_handover_time(target: Target, options: Options, available: int, collector: ProblemCollector) -> None:
     """Warn if a terminating leader may stop before its handover is complete. `available` is the longest sleep."""
-    needed, hooks = LEADER_SLEEP_SECONDS, mapping(target.container, "lifecycle")
+    needed = LEADER_SLEEP_SECONDS
     advise = partial(collector.advise, PodWarning.HANDOVER_TIME_SHORT, seconds=needed)
-    if "preStop" in hooks:
-        if sleep_seconds(mapping(hooks, "preStop")) < needed:
+    if _has_own_hook(target):
+        if sleep_seconds(_own_hook(target)) < needed:
             advise(cure=f"let the container's preStop hook begin with `sleep {needed}`")
     elif options.pre_stop_sleep is not None:
         if options.pre_stop_sleep >= needed:

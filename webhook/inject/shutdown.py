@@ -4,6 +4,8 @@ The script that stops the service keeps no part of the grace period free: the ku
 after SIGTERM, in which the Supervisor leaves its ring.
 """
 
+from typing import NamedTuple
+
 from webhook.inject.scripts import Script
 
 UNRESPONSIVE_SECONDS = 10
@@ -16,6 +18,13 @@ REQUEST_SECONDS = 3
 """The limit for one request to that gateway. A hung Supervisor delays the hook by this time."""
 
 _SCRIPT, _HANDOVER = Script("pre-stop.sh"), Script("pre-stop-handover.sh")
+
+
+class Stop(NamedTuple):
+    """The commands that stop a service, and the time that they give it. The defaults leave that to the launcher."""
+
+    commands: str = ""
+    seconds: int = 0
 
 
 def handover_step(wget: str, seconds: int) -> str:

@@ -15,7 +15,75 @@ spec:
         habitat.sh/files-secret: web-files
         habitat.sh/license: accept-no-persist
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: habitat-config-copy,habitat-files
-        habitat.sh/injected: '{"version":"0.1.0","container":"hab","digest":"cc0dbd71ae20ba99","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"volumes":["habitat-config-copy","habitat-files-source","habitat-files","habitat-peers"],"volumeMounts":["/hab/svc/web/files","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-image-files","habitat-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","volumes","volumeMounts","labels"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1675332324,1828310547,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3646070791,821479608],"startupProbe":[3996837079,333798839],"livenessProbe":[3996837079,1012835923],"volumes":[635395364,1606525041,1453853257,3846790771],"volumeMounts":[1019425243,550353942],"labels":[1052860110,1199329878,1052860110,2511422538],"initContainers":[427890650,2547571808],"annotations":[3638989869]}}'
+        habitat.sh/launch-script: |
+          #!/bin/sh
+          unset HAB_LAUNCH_BINARY
+
+          for file in PID EXIT_CODE; do true 2>/dev/null >/hab/launcher/$file; done
+          signal() { launcher=; read -r launcher </hab/launcher/PID; kill -$1 "$launcher"; } 2>/dev/null
+          finish() { code=; read -r code </hab/launcher/EXIT_CODE; exit ${code:-1}; }
+          stop() (
+          exec >/dev/null 2>&1
+          read -r launcher </hab/launcher/PID
+          clock() { read -r now _ </proc/uptime; now=${now%.*}${now#*.}; }
+          wait_while() {
+            clock; end=$((now + $1 * 100)); shift
+            while "$@" && clock && [ $now -lt $end ]; do sleep 0.1 || sleep 1; done
+          }
+          scan() {
+            services= hooks=
+            for file in /proc/[0-9]*/stat; do
+              read -r stat <$file && pid=${stat%% *} && set -- ${stat##*) } || continue
+              case $2:$stat in
+                "$launcher":*'(hab-sup)'*) supervisor=$pid ;;
+                "$launcher":*) [ $3 = $pid ] && [ $4 != $pid ] && services="$services -$pid" ;;
+                "$supervisor":*) [ ${20} -ge $began ] && hooks="$hooks $pid" ;;
+              esac
+            done
+          }
+          any() { for each; do kill -0 $each && return; done; false; }
+          restore() { for kept in *.spec.kept; do mv $kept ${kept%.kept}; done; }
+          cd /hab/sup/default/specs || exit 0
+          clock; began=$now supervisor= stuck=
+          scan; before=$services
+          for spec in *.spec; do
+            if [ $spec != web.spec ] && cp -p $spec $spec.kept; then { sleep 29; restore; } & fi
+            [ -e $spec ] && hab svc unload any/${spec%.spec} --remote-sup 127.0.0.1:9632 --shutdown-timeout 30 &&
+              wait_while 10 [ -e $spec ]
+            [ -e $spec ] && stuck=1
+          done
+          scan
+          for group in ${stuck:+$services}; do
+            name=web signal=TERM
+            for file in /hab/svc/*/PID; do pid=; read -r pid <$file; [ "-$pid" = $group ] && name=${file#/hab/svc/}; done
+            for file in /hab/pkgs/*/"${name%/PID}"/*/*/SHUTDOWN_SIGNAL; do read -r signal <$file; done
+            kill -$signal $group
+          done
+          wait_while 30 any $before $services
+          scan
+          for hook in $hooks; do wait_while 30 [ -e /proc/$hook ]; done
+          restore
+          { wait_while 10 true; kill -KILL $supervisor; } &
+          )
+          launch() (
+          for hab in hab /hab/pkgs/*/hab/*/*/bin/hab bio; do command -v "$hab" >/dev/null && exec "$hab" sup "$@"; done
+          for launcher in /hab/pkgs/*/*-launcher/*/*/bin/*-launch; do :; done
+          [ -e "$launcher" ] || launcher=hab
+          exec "$launcher" "$@"
+          )
+          trap 'stop; signal TERM || exit 0' TERM INT
+          trap 'signal HUP' HUP
+          trap finish VTALRM
+          detach() (
+            read -r parent _ </proc/self/stat
+            (kill -KILL $parent; launch "$@" 2>&3 3>&-; echo $? >/hab/launcher/EXIT_CODE; kill -VTALRM $$)
+            exit
+          )
+          { detach "$@"; } 3>&2 2>/dev/null
+          trap '' QUIT ALRM USR1 USR2
+          for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
+          while :; do sleep 86400 & until wait; do :; done; done
+        habitat.sh/injected: '{"version":"0.1.0","container":"hab","digest":"cc0dbd71ae20ba99","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_LAUNCH_BINARY","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"volumes":["habitat-config-copy","habitat-files-source","habitat-files","habitat-peers","habitat-launch-script"],"volumeMounts":["/hab/svc/web/files","/habitat","/habitat-launch-script"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-image-files","habitat-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes","habitat.sh/launch-script"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","volumes","volumeMounts","labels"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,953502341,1675332324,1828310547,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3646070791,821479608],"startupProbe":[3996837079,333798839],"livenessProbe":[3996837079,1012835923],"volumes":[635395364,1606525041,1453853257,3846790771,4261358659],"volumeMounts":[1019425243,550353942,4259250637],"labels":[1052860110,1199329878,1052860110,2511422538],"initContainers":[427890650,2547571808],"annotations":[3638989869,1037903343]},"scripts":{"3823387052":{"stopSeconds":30}}}'
       labels:
         habitat.sh/ring: default
         habitat.sh/service: web
@@ -153,6 +221,8 @@ spec:
               value: habitat-ring-default.shop.svc.cluster.local
             - name: HAB_LICENSE
               value: accept-no-persist
+            - name: HAB_LAUNCH_BINARY
+              value: /habitat-launch-script/launch
             - name: HAB_RING_KEY
               valueFrom:
                 secretKeyRef:
@@ -250,6 +320,9 @@ spec:
             - name: habitat-peers
               mountPath: /habitat
               readOnly: true
+            - name: habitat-launch-script
+              mountPath: /habitat-launch-script
+              readOnly: true
       containers:
         - {name: work, image: registry.example.com/acme/work:1.0}
       volumes:
@@ -266,3 +339,10 @@ spec:
               - path: peers
                 fieldRef:
                   fieldPath: metadata.annotations['habitat.sh/peers']
+        - name: habitat-launch-script
+          downwardAPI:
+            items:
+              - path: launch
+                fieldRef:
+                  fieldPath: metadata.annotations['habitat.sh/launch-script']
+                mode: 365

@@ -35,7 +35,8 @@ def _changes(pod: Mapping[str, Any], outcome: Outcome) -> Iterator[tuple[str, st
     if files.CONFIG_COPY_VOLUME in record.added.get("volumes", ()) and "config_update" not in spec.sources:
         yield "keeps the configuration that an init container copies", f"undo with {PREFIX}config-update: live"
     seconds = max((facts.stop_seconds for facts in scripts), default=0)
-    if options.shutdown_timeout is None and STOP_SECONDS < seconds <= DEFAULT_GRACE_SECONDS:
+    is_new = seconds <= DEFAULT_GRACE_SECONDS or "preStop" not in record.added.get("lifecycle", ())
+    if options.shutdown_timeout is None and seconds > STOP_SECONDS and is_new:
         yield f"gives its service {seconds} s to stop", f'undo with {PREFIX}shutdown-timeout: "{STOP_SECONDS}"'
     if options.topology != "leader" and any(facts.ports and not facts.requires_ports for facts in scripts):
         step = f"only if it opens none, set {PREFIX}ready-port: none"

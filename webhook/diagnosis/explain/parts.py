@@ -23,6 +23,8 @@ def injected_parts(pod: Pod, container: str) -> Lines:
     labels, before = (mapping(mapping(p, "metadata"), "labels") for p in (pod, original))
     probes = {name: name + "Probe" for name in ("readiness", "startup", "liveness")}
     searches = _added_items(mapping(pod["spec"], "dnsConfig"), mapping(original["spec"], "dnsConfig"), "searches")
+    stop = known_scripts.of_launch_script(pod, injection).stop_seconds
+    on_signal = [f"on SIGTERM, the launch script gives the service up to {stop} s to stop"] if stop else []
     return {
         "args": _added_items(new, old, "args"),
         "env": [_describe_variable(v) for v in _added_items(new, old, "env")],
@@ -34,7 +36,7 @@ def injected_parts(pod: Pod, container: str) -> Lines:
             for name, key in probes.items()
             if new.get(key) and old.get(key) is None
         ],
-        "preStop": _describe_pre_stop(new, old, injection),
+        "preStop": [*_describe_pre_stop(new, old, injection), *on_signal],
         "mounts": [
             f"{m['mountPath']} ← {_describe_volume(m['name'], volumes)}" for m in _added_items(new, old, "volumeMounts")
         ],

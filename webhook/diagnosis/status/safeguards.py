@@ -147,7 +147,7 @@ def read_safeguards(pod: Mapping[str, Any], injected: InjectedPod, ring_pod: Rin
         config_secrets=frozenset(secrets - {""}),
         required_secrets=_required_secrets(container, ring_pod),
         variables=ConfigVariables.read(variables, container, has_own_token=not ring_pod.gateway.managed_token),
-        stop_seconds=hook.stop_seconds,
+        stop_seconds=hook.stop_seconds or launch.stop_seconds,
         bound_groups=frozenset(match[1] for word in words if (match := _GROUP_BIND.fullmatch(str(word)))),
         has_open_gateway=not (ring_pod.gateway.has_token or _CLOSED_GATEWAY.search(" ".join(map(str, words)))),
         keeps_saved_state=keeps_saved_state,

@@ -1,4 +1,5 @@
-# The last part of the preStop hook. It gives the service the grace period of its pod, or habitat.sh/shutdown-timeout.
+# The last part of the preStop hook, or a part of launch-stop.sh. It gives the service the grace period of its pod, or
+# habitat.sh/shutdown-timeout.
 #
 # After the kubelet's SIGTERM, the launcher kills the service within 8 s, whatever the pod has asked for. So this hook
 # stops the service first, with `hab svc unload`, which takes a timeout (testbed/supervisor.md#shutdown).
