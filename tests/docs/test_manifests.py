@@ -192,7 +192,7 @@ def test_redis_group_replicates_and_refuses_writes_when_cut_off(name: str) -> No
     assert plan is not None
     assert container["readinessProbe"]["exec"]["command"][-1] in (
         READY_COMMAND,
-        plan.leader.with_timer(None).ready_command,
+        plan.leader.ready_command,
     )
 
 

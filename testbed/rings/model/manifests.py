@@ -90,13 +90,13 @@ def manifests(
         replicas=replicas,
         recommended=None,
         plan=find_plan(description.plan_name, version),
-        storage="1Gi" if has_claims else "",
+        storage="1Gi" if has_claims else "none",
         ready_command=_OWN_COMMAND if ready_command and ident == OWN_PACKAGE else "",
         license=True,
         var_flag=None,
         binds=(),
     )
-    workload, *others = generate(description, flags, Existing(doubt=""), lambda _: {}).documents
+    workload, *others = generate(description, flags, Existing(), lambda _: {}).documents
     pod = {"apiVersion": "v1", "kind": "Pod", **workload["spec"]["template"]}
     if stateless:
         pod["metadata"]["annotations"][PREFIX + "stateless"] = "true"

@@ -2,14 +2,14 @@
 # The image must contain Habitat. The webhook configures its Supervisor, ports, probes, and volumes.
 # Builder did not send the package itself, so its hooks and its use of data are not known.
 apiVersion: apps/v1
-kind: Deployment
+kind: StatefulSet
 metadata:
   name: redis
 spec:
   replicas: 3
   minReadySeconds: 10  # a release that crashes soon after its start stops the rollout
-  strategy:
-    rollingUpdate: {maxSurge: 1, maxUnavailable: 0}  # one pod at a time
+  serviceName: redis
+  podManagementPolicy: Parallel  # no pod waits for another one to be Ready before it starts
   selector:
     matchLabels: {app: redis}
   template:
@@ -21,11 +21,15 @@ spec:
         habitat.sh/shutdown-timeout: "60"  # seconds to save its data when a new leader restarts the service
         # Another pod takes over before a crashed leader restarts (Supervisor 1.6.491 or newer).
         habitat.sh/restart-delay: "10"
+        habitat.sh/leader-fenced-after: "12"  # seconds after which a leader that has lost its followers refuses writes
+        habitat.sh/data-volume: data
         habitat.sh/health-check-interval: "5"  # seconds between runs of a health-check hook
         habitat.sh/license: accept-no-persist  # accepts Chef's license for these pods
         # min-slaves-to-write: a leader without a follower refuses writes, so it stops when it is cut off.
+        # appendonly: a power failure loses only the last two seconds; never add this to a Redis that has data.
         habitat.sh/config: |
           min-slaves-to-write = 1
+          appendonly = "yes"
         # To see the default configuration: habitat-webhook new core/redis --defaults
     spec:
       topologySpreadConstraints:  # prefer a different node for each pod
@@ -34,7 +38,6 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {app: redis}
-          matchLabelKeys: [pod-template-hash]  # do not count the pods that a rollout replaces
       affinity:  # prefer a different zone, too, if the nodes have zones
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -43,16 +46,14 @@ spec:
                 topologyKey: topology.kubernetes.io/zone
                 labelSelector:
                   matchLabels: {app: redis}
-                matchLabelKeys: [pod-template-hash]
       containers:
         - name: redis
-          # The nodes need this image. To pull it from your registry, write the registry before it.
-          image: core/redis:8.2.1-20261102120000
+          image: registry.example.com/core/redis:8.2.1-20261102120000
           ports:
             - {name: redis, containerPort: 6379}
             - {name: cluster, containerPort: 16379}
-          # resources:  # a node evicts pods without requests first; raise them as the data grows
-          #   requests: {cpu: 100m, memory: 128Mi}
+          resources:  # a node evicts pods without requests first; raise them as the data grows
+            requests: {cpu: 100m, memory: 128Mi}
           readinessProbe:
             exec:
               command:
@@ -62,6 +63,14 @@ spec:
             periodSeconds: 1
             timeoutSeconds: 5
             failureThreshold: 2
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata: {name: data}
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: 10Gi}
 ---
 # Reaches all members.
 apiVersion: v1

@@ -58,7 +58,7 @@ def builder(builder: FakeBuilder) -> FakeBuilder:
 
 
 def run_new(builder: FakeBuilder, *arguments: str, **environment: str) -> Result:
-    return run("new", *arguments, "--offline", HAB_BLDR_URL=builder.url, **environment)
+    return run("new", *arguments, "--offline", "--assume-new", HAB_BLDR_URL=builder.url, **environment)
 
 
 def generate(builder: FakeBuilder, *arguments: str, warnings: int = 0) -> list[dict[str, Any]]:
@@ -88,14 +88,14 @@ LEADER_GROUP = ("core/redis", "--topology", "leader", "--accept-license")
 
 
 def test_manifest_of_a_leader_group(builder: FakeBuilder) -> None:
-    result = run_new(builder, *LEADER_GROUP, "--ready-command", READY)
+    result = run_new(builder, *LEADER_GROUP, "--image=registry.example.com", "--ready-command", READY)
     assert (result.stdout, result.stderr) == (Path(__file__).with_name("leader-group.yaml").read_text(), "")
     deployment, *_ = generate(builder, *LEADER_GROUP, "--ready-command", READY)
     assert pod(deployment)[1]["containers"][0]["readinessProbe"]["exec"]["command"] == ["/bin/sh", "-c", READY]
 
 
-def test_leader_group_without_protection_names_the_data_loss(builder: FakeBuilder) -> None:
-    result = run_new(builder, "acme/web", "--topology", "leader", "--storage", "1Gi")
+def test_leader_group_without_data_is_told_what_to_do_if_it_has_some(builder: FakeBuilder) -> None:
+    result = run_new(builder, "acme/web", "--topology", "leader", "--storage", "none")
     for text in (result.stdout, result.stderr):
         assert "can lose all data" in text
         assert 'habitat.sh/checks-replication: "true"' in text
@@ -112,23 +112,9 @@ def test_storage_makes_a_stateful_set(topology: str, builder: FakeBuilder) -> No
     assert pod(workload)[0]["habitat.sh/data-volume"] == claim["metadata"]["name"]
 
 
-@pytest.mark.parametrize(
-    ("published", "arguments", "obstacle"),
-    [
-        ("core/hab-sup/1.6.491/20220419000000", ("--image", "registry.example.com"), ""),
-        ("core/hab-sup/1.6.1247/20260601000000", ("--image", "ghcr.io/acme/cache:8.2.1-20261102120000"), ""),
-        ("core/hab-sup/1.6.56/20200618202635", (), "`habitat-webhook image` may use core/hab-sup/1.6.56/"),
-        ("core/hab-sup/1.6.1247/20260601000000", ("--image", "acme/redis:7"), "the tag of the image does not show"),
-        ("core/redis/9.0.0/20220311173537", (), "the package is old enough"),
-    ],
-)
-def test_restart_delay_is_set_only_for_a_supervisor_that_supports_it(published, arguments, obstacle, builder) -> None:
-    builder.publish(published, REDIS_PLAN)
-    result = run_new(builder, *LEADER_GROUP, *arguments, "--ready-command", READY)
-    annotations, _ = pod(parse_yaml_stream(result.stdout)[0])
-    assert annotations.get("habitat.sh/restart-delay") == (None if obstacle else "10")
-    assert result.stderr.partition("It is not set, because ")[2].startswith(obstacle)
-    assert bool(result.stderr) == bool(obstacle)
+@pytest.mark.parametrize("image", ["registry.example.com", "acme/redis:7"])
+def test_new_leader_group_has_a_restart_delay_with_any_tag(image: str, builder: FakeBuilder) -> None:
+    assert pod(generate(builder, *LEADER_GROUP, "--image", image)[0])[0]["habitat.sh/restart-delay"] == "10"
 
 
 def exposing(*names: str) -> str:
@@ -175,7 +161,7 @@ def test_ready_command_reaches_the_shell_as_typed(command, builder) -> None:
 
 def test_longest_names_of_leader_groups_get_distinct_valid_services(builder: FakeBuilder) -> None:
     group = (*LEADER_GROUP, "--ready-command", "true")
-    objects = [item for last in "ab" for item in generate(builder, *group, "--name", "a" * 55 + last)]
+    objects = [item for last in "ab" for item in generate(builder, *group, "--storage=none", "--name", "a" * 55 + last)]
     names = {item["metadata"]["name"] for item in objects if item["kind"] == "Service"}
     assert len(names) == 6
     assert max(map(len, names)) == 63
@@ -183,7 +169,7 @@ def test_longest_names_of_leader_groups_get_distinct_valid_services(builder: Fak
 
 def test_options_are_in_the_manifest(builder: FakeBuilder) -> None:
     options = ("--name", "store", "--replicas", "2", "-n", "shop", "--config", "port = 7000", "--restricted")
-    deployment, service = generate(builder, "core/redis", *options)
+    deployment, service = generate(builder, "core/redis", *options, "--storage=none")
     annotations, spec = pod(deployment)
     assert {item["metadata"]["namespace"] for item in (deployment, service)} == {"shop"}
     assert deployment["spec"]["replicas"] == 2
@@ -217,7 +203,7 @@ def test_image_is_a_registry_or_complete(argument: str, expected: str, builder: 
 
 
 def test_named_repository_can_follow_a_channel(builder: FakeBuilder) -> None:
-    deployment, _ = generate(builder, "core/redis", "--image", "ghcr.io/acme", "--repository", "cache")
+    deployment, _ = generate(builder, "core/redis", "--storage=none", "--image", "ghcr.io/acme", "--repository", "cache")
     deployment["metadata"]["annotations"] = {"habitat.sh/follow": "stable"}
     follows = read_follower(KubeObject(deployment, (), "apps/v1", "Deployment"))
     assert (str(follows.package), follows.image) == ("core/redis", "ghcr.io/acme/cache:8.2.1-20261102120000")
@@ -232,17 +218,19 @@ def test_package_with_uppercase_letters_gets_lowercase_names(builder: FakeBuilde
 
 
 def test_configuration_from_windows_is_read(builder: FakeBuilder) -> None:
-    deployment, _ = generate(builder, "core/redis", "--config", "\ufeffport = 7000\r\n[cluster]\r\nport = 7001\r")
+    deployment, _ = generate(
+        builder, "core/redis", "--storage=none", "--config", "\ufeffport = 7000\r\n[cluster]\r\nport = 7001\r"
+    )
     assert pod(deployment)[0]["habitat.sh/config"] == "port = 7000\n[cluster]\nport = 7001\n"
 
 
 def test_binds_are_requested_and_never_invented(builder: FakeBuilder) -> None:
     result = run_new(builder, "acme/web", "--accept-license")
-    assert "\n        # habitat.sh/bind: database:SERVICE.GROUP, queue:SERVICE.GROUP\n" in result.stdout
+    assert "\n        # habitat.sh/bind: database:service/SERVICE, queue:service/SERVICE\n" in result.stdout
     assert "#   database: a service that exports port, host\n" in result.stdout
     assert "#   cache: a service that exports port\n" in result.stdout
     assert "habitat.sh/bind" not in pod(parse_yaml_stream(result.stdout)[0])[0]
-    assert "add --bind database:SERVICE.GROUP, queue:SERVICE.GROUP" in result.stderr
+    assert "add --bind database:service/SERVICE, queue:service/SERVICE" in result.stderr
     given = ("--bind", "database:postgresql.default", "--bind", "queue:rabbitmq.default")
     [deployment] = generate(builder, "acme/web", *given)
     assert pod(deployment)[0]["habitat.sh/bind"] == "database:postgresql.default, queue:rabbitmq.default"
@@ -251,7 +239,7 @@ def test_binds_are_requested_and_never_invented(builder: FakeBuilder) -> None:
 def test_values_from_another_plan_are_left_open(builder: FakeBuilder) -> None:
     builder.publish("core/redis7/7.0.0/20261102120000", "source ../redis/plan.sh", "port = 6379", (6379,))
     result = run_new(builder, "core/redis7")
-    assert "# habitat.sh/bind: NAME:SERVICE.GROUP\n" in result.stdout
+    assert "# habitat.sh/bind: NAME:service/SERVICE\n" in result.stdout
     assert "- {name: port-6379, containerPort: 6379}" in result.stdout
 
 
@@ -354,9 +342,14 @@ def test_private_package_needs_a_token(builder: FakeBuilder) -> None:
         (("core/redis", "--image", "a/b:1", "--repository", "c"), "leave out --repository"),
         (("core/redis", "--storage", "10GB"), "a number with a unit, such as 10Gi"),
         (("core/redis", "--storage", "1Gi", "--name", "a" * 53), "too long for a StatefulSet"),
+        (("core/redis", "--name", "a" * 53), "too long for a StatefulSet"),
+        (("acme/web", "--clustered", "--storage=none"), "need their volumes"),
+        (("core/redis", "--config-from-secret", "requirepass=hunter2"), "expected SETTING=SECRET/KEY"),
+        (("core/redis", "--config-from-secret", "a b=c/d"), "expected SETTING=SECRET/KEY"),
+        (("core/redis", "--config-from-secret=a.b=c/d", "--config-from-secret=a-b=c/d"), "share the variable"),
         (("core/redis", "--bind", "database"), "allowed: name:service/NAME"),
         (("acme/web", "--bind", "db:postgresql.default"), "acme/web has no bind db; it has database, queue, cache."),
-        (("acme/web", "--bind", "database:postgresql.default"), "acme/web also needs --bind queue:SERVICE.GROUP."),
+        (("acme/web", "--bind", "database:postgresql.default"), "acme/web also needs --bind queue:service/SERVICE."),
     ],
 )
 def test_wrong_usage_says_what_is_allowed(arguments: tuple[str, ...], message: str, builder: FakeBuilder) -> None:
@@ -387,9 +380,9 @@ def test_unreadable_cluster_gives_generic_notes(
 ) -> None:
     with scripted(handler) as api:
         config = api.kubeconfig(tmp_path / "config")
-        result = run("new", "core/redis", "--kubeconfig", config, HAB_BLDR_URL=builder.url)
+        result = run("new", "acme/web", "--kubeconfig", config, HAB_BLDR_URL=builder.url)
     assert result.exit_code == 0
-    assert result.stdout == run_new(builder, "core/redis").stdout
+    assert result.stdout == run_new(builder, "acme/web").stdout
     assert message in result.stderr
     assert "note: the namespace needs the label habitat.sh/injection=enabled" in result.stderr
     assert "add --accept-license" in result.stderr

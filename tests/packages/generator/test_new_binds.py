@@ -75,7 +75,9 @@ def test_bind_to_a_service_gets_no_note(new, bind):  # noqa: F811
 @pytest.mark.parametrize("flags", [[], ["--config=bind_exports.db.superuser_password = 'a'"], ["--secret=own"]])
 def test_service_of_postgresql_needs_the_password_from_the_user(new, flags):  # noqa: F811
     result = new("port = 80", "--bind=db:service/postgresql15-leader", *flags, BINDS="db=port superuser_password")
-    assert ("set bind_exports.db.superuser_password" in result.stderr) == (not flags)
+    assert (
+        "--config-from-secret bind_exports.db.superuser_password=postgresql15-passwords/password" in result.stderr
+    ) == (not flags)
 
 
 @pytest.mark.parametrize(("path", "count"), [("hooks/run", 1), ("config/a", 0)])
@@ -89,7 +91,7 @@ def test_run_hook_that_lists_its_own_group_gets_a_note(new, path, count):  # noq
     [
         ("{{#eachAlive svc.members as |m|}}{{/eachAlive}}", ["--bind=db:service/db"], True),
         ("{{#eachAlive svc.members as |m|}}{{/eachAlive}}", ["--bind=db:db.default"], False),
-        ("{{#eachAlive svc.members as |m|}}{{/eachAlive}}", ["--topology=leader"], False),
+        ("{{#eachAlive svc.members as |m|}}{{/eachAlive}}", ["--topology=leader", "--ready-command=true"], False),
         ("{{svc.me.sys.ip}} svc.members", [], False),
     ],
 )

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.packages.generator.test_new_existing import POSTGRESQL, REDIS, WEB, WORKER, api, new
+from tests.packages.generator.test_new_existing import ANY_POSTGRESQL, OWN_GROUP, POSTGRESQL, REDIS, WEB, WORKER, api, new
 
 __all__ = ["api", "new"]
 
@@ -55,10 +55,6 @@ def test_rollout_is_named_if_the_manifest_starts_one(line, edit, change, is_roll
     assert ("applying it starts a rollout" in new(*line, change).notes) == is_rollout
 
 
-def test_rollout_of_other_hooks_is_named_without_a_cluster(new):
-    assert "starts a rollout" in new(*POSTGRESQL, "--secret=own", "--offline").notes
-
-
 @pytest.mark.parametrize("tag", ["2.4.0-rc1", "2.3", "3", "latest", "git-abc1234"])
 def test_own_tag_that_may_be_newer_gets_no_warning(tag, new, api):
     new(*WEB, "--image=registry.example.com/web:2.3.1").apply(api)
@@ -73,17 +69,17 @@ def test_workload_may_have_the_name_of_a_field(name, new, api):
 
 
 def test_edit_stays_only_while_it_fits_the_command(new, api):
-    first = new(*WEB, "--topology=leader", "--replicas=5")
+    first = new(*WEB, *OWN_GROUP, "--replicas=5")
     service, budget = first.documents[1]["spec"], first.objects["PodDisruptionBudget"]["spec"]
     service["selector"] |= {"habitat.sh/leader": "true", "track": "green"}
     service["clusterIP"], budget["minAvailable"] = "None", budget.pop("maxUnavailable") + 3
     first.apply(api)
-    same = new(*WEB, "--topology=leader", "--replicas=5")
+    same = new(*WEB, *OWN_GROUP, "--replicas=5")
     assert ([document["spec"] for document in same.documents[1::3]], "delete" in same.notes) == (
         [service, budget],
         False,
     )
-    assert "minAvailable" not in new(*WEB, "--topology=leader", "--replicas=3").text
+    assert "minAvailable" not in new(*WEB, *OWN_GROUP, "--replicas=3").text
     assert new(*WEB).documents[1]["spec"]["selector"] == {"app": "web", "track": "green"}
 
 
@@ -119,7 +115,7 @@ def test_probe_that_kubectl_would_leave_beside_the_command_is_named(new, api):
 @pytest.mark.parametrize("others", [403, [{"spec": {"limits": [{"max": {"cpu": "1", "memory": "1Gi"}}]}}]])
 def test_limit_range_of_another_namespace_matters_only_to_a_manifest_without_one(others, new, api):
     api["v1/limitranges"] = others
-    database, cluster = new(*POSTGRESQL), new("core/etcd", "--clustered")
+    database, cluster = new(*ANY_POSTGRESQL), new("core/etcd", "--clustered")
     assert set(database.container["resources"]["requests"]) == {"cpu", "memory"}
     assert ("namespace" in cluster.documents[0]["metadata"], "resources" in cluster.container) == (False, False)
     assert "requests no cpu or memory" in cluster.notes

@@ -19,13 +19,16 @@ DATA, VAR, COMPOSED = "{{pkg.svc_data_path}}", "{{pkg.svc_var_path}}", "{{pkg.sv
 
 @pytest.fixture
 def new(api, depot):
-    def new(package, *options, template=DATA, version="6.8.0", has_port=True):
+    def new(package, *options, template=DATA, version="6.8.0", has_port=True, has_image=True, defaults=""):
         ident = f"{package}/{version}/20261201000000"
-        files = {"default.toml": "port = 7000" if has_port else "", "config/settings": "{{toToml cfg}}" + template}
+        files = {
+            "default.toml": f"port = 7000\n{defaults}" if has_port else "",
+            "config/settings": "{{toToml cfg}}" + template,
+        }
         metadata = {"EXPOSES": "7000", "EXPORTS": "port=port"} if has_port else {}
         hart = depot.origins.package(ident, SERVICE | files, **metadata)
         line = ("new", hart, "--builder", depot.url, "--accept-license", "--kubeconfig", api.kubeconfig, "-n", "shop")
-        return Printed(run(*line, *options, NO_PROXY="*"))
+        return Printed(run(*line, *(["--image=registry.example.com"] if has_image else []), *options, NO_PROXY="*"))
 
     return new
 
@@ -75,7 +78,7 @@ def test_running_workload_does_not_change_its_shape(first, second, new, api):
 
 @pytest.mark.parametrize("options", ["--clustered --topology=leader", "--clustered --replicas=1001", "--keep-var"])
 def test_options_that_do_not_fit_are_refused(options, new):
-    refused = new("acme/ledger", *options.split())
+    refused = new("acme/ledger", *options.split(), template="")
     assert (refused.exit_code, options.split()[0] in refused.notes) == (2, True)
 
 
@@ -91,7 +94,7 @@ def test_etcd_names_its_members_with_the_scheme_and_the_port_of_its_settings(new
 
 
 def test_rabbitmq_gets_a_cookie_and_a_password(new):
-    printed = new("core/rabbitmq", "--clustered", "--offline")
+    printed = new("core/rabbitmq", "--clustered")
     values = printed.objects["Secret"]["stringData"]
     settings = {"default_pass": values["password"], "erlang": {"cookie": values["erlang-cookie"]}}
     assert tomllib.loads(values["user.toml"]) == settings
@@ -118,8 +121,8 @@ def test_var_is_kept_only_where_that_erases_nothing(package, template, new, api)
         printed = new(package, "--storage=1Gi", *options, template=template)
         return keeps_var(printed), "--keep-var" in printed.notes
 
-    assert (outcome(), outcome("--offline")) == ((True, False), (False, True))
-    new(package, "--storage=1Gi", "--offline", template=template).apply(api)
+    assert outcome() == (True, False)
+    new(package, "--storage=1Gi", "--no-keep-var", template=template).apply(api)
     assert outcome() == (False, True)
     assert "which is empty at first" in new(package, "--storage=1Gi", "--keep-var", template=template).apply(api).notes
     assert outcome() == (True, False)
@@ -149,8 +152,6 @@ def test_var_with_known_data_is_not_taken_from_running_pods(new, api):
 
 def test_var_that_an_earlier_release_may_have_kept_is_not_dropped_in_silence(new, api):
     line = ("acme/ledger", "--storage=1Gi")
-    assert keeps_var(new(*line, "--clustered", "--offline", template=COMPOSED))
-    assert "add --keep-var" in new(*line, "--offline", template=COMPOSED).notes
     api["persistentvolumeclaims"] = [{"metadata": {"name": "data-ledger-0"}}]
     assert "add --keep-var" in new(*line, template=DATA).notes
     assert keeps_var(new(*line, template=COMPOSED).apply(api))
@@ -180,9 +181,9 @@ def test_own_secret_without_the_cookie_is_noted(new, api):
 
 def test_claims_without_their_stateful_set_keep_var_and_get_no_guessed_size(new, api):
     api["persistentvolumeclaims"] = [{"metadata": {"name": "data-rabbitmq-0"}}]
-    assert keeps_var(new("core/rabbitmq", "--storage=1Gi"))
-    assert new("core/rabbitmq", "--clustered", "--storage=1Gi").exit_code == 2
-    assert new("core/rabbitmq", "--clustered", "--storage=1Gi", "--replicas=5").exit_code == 0
+    assert keeps_var(new("core/rabbitmq", "--storage=1Gi", "--assume-new"))
+    assert new("core/rabbitmq", "--clustered", "--storage=1Gi", "--assume-new").exit_code == 2
+    assert new("core/rabbitmq", "--clustered", "--storage=1Gi", "--replicas=5", "--assume-new").exit_code == 0
 
 
 @pytest.mark.parametrize(
@@ -190,19 +191,11 @@ def test_claims_without_their_stateful_set_keep_var_and_get_no_guessed_size(new,
     [("", {"persistentVolumeClaim": {"claimName": "a"}}, 0), ("/var", {"emptyDir": {}}, 2)],
 )
 def test_keep_var_hides_no_volume_of_the_user(folder, source, exit_code, new, api):
-    running = new("core/dex", "--storage=1Gi", "--offline").apply(api)
+    running = new("core/dex", "--storage=1Gi", "--no-keep-var").apply(api)
     running.spec["volumes"] = [{"name": "own", **source}]
     running.container["volumeMounts"] = [{"name": "own", "mountPath": f"/hab/svc/dex{folder}"}]
     printed = new("core/dex", "--storage=1Gi", "--keep-var")
     assert (printed.exit_code, "subPath" in printed.text) == (exit_code, False)
-
-
-@pytest.mark.parametrize("denied", ["persistentvolumeclaims", "controllerrevisions"])
-def test_var_is_not_added_if_pods_may_be_running(denied, new, api):
-    api["persistentvolumeclaims"] = [{"metadata": {"name": "data-rabbitmq-0"}}]
-    api[denied] = 403
-    printed = new("core/rabbitmq", "--storage=1Gi")
-    assert (keeps_var(printed), "--keep-var" in printed.notes) == (False, True)
 
 
 def test_rabbitmq_waits_for_dns_in_a_container_that_quotas_and_pod_security_admit(new):

@@ -54,7 +54,9 @@ def test_first_note_says_whether_replicas_can_share_their_data(options, template
     assert (printed.exit_code, note in printed.notes.splitlines()[0]) == (0, True)
 
 
-@pytest.mark.parametrize("options", ["--replicas=3", "--storage=1Gi", "--storage=1Gi --topology=leader"])
+@pytest.mark.parametrize(
+    "options", ["--replicas=3", "--storage=1Gi", "--storage=1Gi --topology=leader --ready-command=true"]
+)
 def test_workload_without_separate_data_gets_no_such_note(options, new):
     assert SEPARATE not in new("acme/ledger", *options.split(), template="").notes
 
@@ -85,23 +87,18 @@ def test_note_for_a_server_with_its_home_in_var_leads_to_a_volume_that_keeps_it(
     assert keeps_var(new("acme/ledger", "--storage=1Gi", "--keep-var", template=template))
 
 
-@pytest.mark.parametrize(("path", "had_mount"), [(DATA, False), ("{{pkg.svc_path}}/data", True)])
-def test_cluster_that_may_run_keeps_its_mounts_although_a_path_is_only_printed(path, had_mount, new):
-    def has_mount(*flags):
-        return keeps_var(new("acme/ledger", "--clustered", *flags, template=f'\ndebug "data = {path}"'))
-
-    assert (has_mount(), has_mount("--offline")) == (True, had_mount)
-
-
 def test_development_mode_has_the_first_note_and_none_about_loopback(new):
-    def notes(*flags):
-        return new("core/vault", '--config=bind = "127.0.0.1"', *flags).notes
+    def printed(*flags):
+        return new("core/vault", '--config=bind = "127.0.0.1"', *flags, defaults="dev.mode = true")
 
-    assert "--config 'dev.mode = false' and --storage SIZE" in notes("--config=dev.mode = true").splitlines()[0]
-    in_memory, on_disk = (notes("--storage=1Gi", f"--config=dev.mode = {mode}") for mode in ("true", "false"))
-    assert ["in memory" in in_memory, "loopback" in in_memory] == [True, False]
-    assert "add IPC_LOCK to securityContext.capabilities.add" in in_memory
-    assert ["in memory" in on_disk, "loopback" in on_disk] == [False, True]
+    in_memory, on_disk = printed("--storage=none"), printed("--config=dev.mode = false")
+    assert ["--config 'dev.mode = false'" in in_memory.notes.splitlines()[0], "loopback" in in_memory.notes] == [
+        True,
+        False,
+    ]
+    assert ["in memory" in on_disk.notes, "loopback" in on_disk.notes] == [False, True]
+    assert "securityContext" not in in_memory.container
+    assert on_disk.container["securityContext"] == {"capabilities": {"add": ["IPC_LOCK"]}}
 
 
 def test_note_about_omitted_settings_comes_first_and_says_how_to_keep_them(new, api):

@@ -1,10 +1,11 @@
-"""What `habitat-webhook new` prints for a group that is new, that runs, or that may exist."""
+"""What `habitat-webhook new` prints for a workload that is new, and for one that runs."""
 
 import json
 import tomllib
 from base64 import b64encode
 
 import pytest
+import rtoml
 
 from testbed.compatibility.workloads import LINES, builder_for_lines
 from testbed.processes.command_line import parse_yaml_stream, run
@@ -12,8 +13,12 @@ from testbed.servers.apiserver import fake_api_server
 from webhook.packages.generator.headless_service import GENERATED
 from webhook.packages.hooks import hook_files
 
-REDIS, POSTGRESQL, WEB = LINES["redis"], LINES["postgresql13"][:-2], LINES["web"]
+ANY_REDIS, ANY_POSTGRESQL, WEB = LINES["redis"], LINES["postgresql13"][:-2], LINES["web"]
+"""These lines name no namespace."""
+REDIS, POSTGRESQL = ((package, "--namespace=shop", *flags) for package, *flags in (ANY_REDIS, ANY_POSTGRESQL))
 WORKER = ("acme/worker", "--storage=1Gi")
+OWN_GROUP = ("--topology=leader", "--ready-command=caught-up")
+UNSEEN = ("--offline", "--assume-new")
 DURABLE = '--config=appendonly = "yes"'
 
 
@@ -34,9 +39,18 @@ class Printed:
             kind = document["kind"]
             applied = {"kubectl.kubernetes.io/last-applied-configuration": json.dumps(document)}
             document["metadata"].setdefault("annotations", {}).update(applied)
-            api[f"{kind.lower()}s/{document['metadata']['name']}"] = (
-                secret(document["stringData"]) if kind == "Secret" else document
+            plural = "networkpolicies" if kind == "NetworkPolicy" else f"{kind.lower()}s"
+            api[f"{plural}/{document['metadata']['name']}"] = (
+                secret(document["stringData"], document.get("type", "Opaque")) if kind == "Secret" else document
             )
+        return self
+
+    def without(self, *annotations, setting=""):
+        """Remove what an earlier release did not print."""
+        for name in annotations:
+            self.annotations.pop(name, None)
+        if setting:
+            self.annotations["habitat.sh/config"] = rtoml.dumps({k: v for k, v in self.config.items() if k != setting})
         return self
 
     @property
@@ -44,8 +58,8 @@ class Printed:
         return ["appendonly" in self.config, "resources" in self.container]
 
 
-def secret(values):
-    return {"data": {key: b64encode(text.encode()).decode() for key, text in values.items()}}
+def secret(values, kind="Opaque"):
+    return {"type": kind, "data": {key: b64encode(text.encode()).decode() for key, text in values.items()}}
 
 
 @pytest.fixture
@@ -78,21 +92,12 @@ def test_new_group_gets_every_default_and_the_same_bytes_again(line, defaults, n
 
 @pytest.mark.parametrize(
     "responses",
-    [
-        {"deployments/redis": 403},
-        {"persistentvolumeclaims": 403},
-        {"persistentvolumeclaims": [{"metadata": {"name": "data-redis-2"}}]},
-        {"v1/statefulsets": [{"metadata": {"name": "redis", "namespace": "other"}}]},
-        {"v1/statefulsets": 403},
-        None,
-    ],
+    [{"v1/statefulsets": [{"metadata": {"name": "redis", "namespace": "other"}}]}, {"v1/statefulsets": 403}],
 )
-def test_group_that_may_exist_gets_notes_instead_of_new_defaults(responses, new, api):
-    api.update(responses or {})
-    printed = new(*REDIS, *(() if responses else ["--offline"]))
-    assert printed.new_defaults == [False] * 2
-    for advice in ("--secret NAME", "15 minutes of writes"):
-        assert advice in printed.notes
+def test_group_that_may_run_in_another_namespace_is_tied_to_the_one_that_was_read(responses, new, api):
+    api.update(responses)
+    printed = new(*ANY_REDIS)
+    assert (printed.new_defaults, printed.objects["StatefulSet"]["metadata"]["namespace"]) == ([True, True], "shop")
 
 
 @pytest.mark.parametrize("line", [REDIS, POSTGRESQL])
@@ -120,12 +125,12 @@ def test_secret_without_its_workload_is_kept(new, api):
 
 @pytest.mark.parametrize(
     ("line", "is_in_config"),
-    [(REDIS, True), (POSTGRESQL, False), ((*POSTGRESQL, "--package-hooks"), True), (LINES["web"], True)],
+    [(REDIS, True), (POSTGRESQL, False), (("core/postgresql13",), True), (LINES["web"], True)],
 )
 def test_own_secret_makes_the_output_reproducible(line, is_in_config, new, api):
     line = (*line, "--namespace=shop")
-    first = new(*line, "--offline", "--secret=mine")
-    assert new(*line, "--offline", "--secret=mine").text == first.text
+    first = new(*line, *UNSEEN, "--secret=mine")
+    assert new(*line, *UNSEEN, "--secret=mine").text == first.text
     assert ("Secret" in first.objects, "-passwords" in first.text, "mine" in first.text) == (False, False, True)
     assert first.annotations.get("habitat.sh/config-secret") == ("mine" if is_in_config else None)
     first.apply(api)
@@ -134,7 +139,7 @@ def test_own_secret_makes_the_output_reproducible(line, is_in_config, new, api):
 
 @pytest.mark.parametrize("way", [DURABLE, '--config=appendonly = "YES"', "--secret=mine"])
 def test_format_of_existing_volumes_does_not_change(way, new, api):
-    new(*REDIS, "--offline").apply(api)
+    new(*REDIS).without(setting="appendonly").apply(api)
     api["secrets/mine"] = secret({"user.toml": 'appendonly = "yes"'})
     refused = new(*REDIS, way)
     assert (refused.exit_code, refused.text, "convert the data first" in refused.notes) == (2, "", True)
@@ -143,14 +148,14 @@ def test_format_of_existing_volumes_does_not_change(way, new, api):
 
 
 def test_stateful_set_that_replaces_a_deployment_keeps_its_password(new, api):
-    first = new(*REDIS[:-1]).apply(api)
+    first = new(*REDIS[:-1], "--storage=none").apply(api)
     assert "appendonly" not in first.config
     assert new(*REDIS, DURABLE).objects["Secret"]["stringData"] == first.objects["Secret"]["stringData"]
 
 
-@pytest.mark.parametrize("flag", ['--config=protected-mode = "no"', "--topology=standalone"])
-def test_changed_line_can_add_the_generated_password(flag, new, api):
-    assert "Secret" not in new(*REDIS, flag).apply(api).objects
+@pytest.mark.parametrize("flags", [(), ("--topology=standalone",)])
+def test_changed_line_can_add_the_generated_password(flags, new, api):
+    assert "Secret" not in new(*REDIS, '--config=protected-mode = "no"', *flags).apply(api).objects
     printed = new(*REDIS)
     assert printed.annotations["habitat.sh/config-secret"] == printed.objects["Secret"]["metadata"]["name"]
     assert printed.config == {"min-slaves-to-write": 1, "appendonly": "yes"}
@@ -175,8 +180,9 @@ def test_own_secret_is_refused_beside_a_config_map(new, api):
 
 
 def test_choice_of_hooks_stays(new, api):
-    assert "--package-hooks" in new(*POSTGRESQL, "--offline").notes
-    ours, own = new(*POSTGRESQL), new(*POSTGRESQL, "--package-hooks")
+    ours = new(*POSTGRESQL)
+    api["persistentvolumeclaims"] = [{"metadata": {"name": "data-postgresql13-0"}}]
+    own = new(*POSTGRESQL, "--package-hooks", "--assume-new")
     assert ("args" in ours.container, "args" in own.container) == (True, False)
     own.apply(api)
     assert new(*POSTGRESQL).text == own.text
@@ -251,7 +257,8 @@ def test_workload_in_another_namespace_does_not_matter_with_a_namespace(new, api
     [
         ("statefulsets/postgresql13", 403, 2),
         ("statefulsets/postgresql13", 500, 2),
-        ("deployments/postgresql13", 403, 0),
+        ("deployments/postgresql13", 403, 2),
+        ("persistentvolumeclaims", 403, 2),
         ("persistentvolumeclaims", 401, 2),
         ("secrets/postgresql13-passwords", 401, 2),
     ],
@@ -305,7 +312,7 @@ def test_kubeconfig_that_cannot_be_used_is_not_taken_for_none(kubeconfig, flags,
         (tmp_path / "config").write_text(kubeconfig)
     with builder_for_lines() as builder:
         variables = {"HAB_BLDR_URL": builder.url, "NO_PROXY": "*", "KUBECONFIG": str(tmp_path / "config")}
-        result = run("new", *REDIS, *flags, **variables)
+        result = run("new", *ANY_REDIS, "--assume-new", *flags, **variables)
         assert (result.exit_code, bool(result.stdout), "namespace:" in result.stdout) == (
             exit_code,
             not exit_code,
@@ -314,10 +321,10 @@ def test_kubeconfig_that_cannot_be_used_is_not_taken_for_none(kubeconfig, flags,
         assert run("new", *WEB, *flags, **variables).exit_code == 0
 
 
-@pytest.mark.parametrize("line", [REDIS, POSTGRESQL, WEB])
+@pytest.mark.parametrize("line", [ANY_REDIS, ANY_POSTGRESQL, WEB])
 def test_manifest_names_the_namespace_only_if_it_depends_on_it(line, new, api):
     first = new(*line)
-    assert {item["metadata"].get("namespace") for item in first.objects.values()} == {None if line == WEB else "shop"}
+    assert {item["metadata"].get("namespace") for item in first.objects.values()} == {None}
     first.apply(api).container["workingDir"] = "/own"
     assert {item["metadata"].get("namespace") for item in new(*line).objects.values()} == {"shop"}
 
@@ -326,14 +333,13 @@ def test_manifest_names_the_namespace_only_if_it_depends_on_it(line, new, api):
     ("flag", "name"),
     [
         ("--restricted", "securityContext.runAsNonRoot"),
-        ("--group=other", "habitat.sh/group"),
         ("--topology=leader", "habitat.sh/topology"),
         ("--ready-command=true", "readinessProbe"),
         ("--config=port = 8081", "ports.8081"),
     ],
 )
 def test_flag_that_is_added_or_removed_takes_effect(flag, name, new, api):
-    line = (*WEB, "--namespace=shop")
+    line = (*WEB, "--namespace=shop", "--storage=none")
     plain, flagged = new(*line), new(*line, flag)
     plain.apply(api)
     added = new(*line, flag)
@@ -346,7 +352,7 @@ def test_flag_that_is_added_or_removed_takes_effect(flag, name, new, api):
 
 @pytest.mark.parametrize(("option", "value", "edited"), [("group", "a", "b"), ("bind", "db:a.a", "db:b.b")])
 def test_flag_that_would_undo_a_patch_is_refused_only_if_data_is_at_risk(option, value, edited, new, api):
-    line = ("acme/api", f"--{option}={value}")
+    line = ("acme/api", f"--{option}={value}", "--storage=none")
     standalone, leader = new(*line), new(*line, "--topology=leader")
     standalone.apply(api).annotations[f"habitat.sh/{option}"] = edited
     undone = new(*line)
@@ -354,7 +360,7 @@ def test_flag_that_would_undo_a_patch_is_refused_only_if_data_is_at_risk(option,
     leader.apply(api).annotations[f"habitat.sh/{option}"] = edited
     refused = new(*line, "--topology=leader")
     assert (refused.exit_code, refused.text, f"make --{option} match" in refused.notes) == (2, "", True)
-    assert new("acme/api", f"--{option}={edited}", "--topology=leader").exit_code == 0
+    assert new("acme/api", f"--{option}={edited}", "--topology=leader", "--storage=none").exit_code == 0
 
 
 def test_what_the_comments_ask_for_stays(new, api):
@@ -383,7 +389,7 @@ def test_claims_keep_their_storage_class_and_secret_its_keys(new, api):
 
 def test_workload_that_cannot_be_understood_is_not_replaced(new, api):
     running = new(*REDIS).apply(api)
-    assert "Add --storage" in new(*REDIS[:-1]).notes
+    assert "Add --storage" in new(*REDIS[:-1], "--storage=none").notes
     running.annotations["habitat.sh/config"] += "timeout = "
     assert "neither TOML nor JSON" in new(*REDIS).notes
     running.container["name"] = "main"
@@ -413,8 +419,7 @@ def take_from_variables(running, entries):
 
 
 def test_password_from_a_variable_is_never_replaced(new, api):
-    running = new(*SINGLE_REDIS).apply(api)
-    take_from_variables(running, "requirepass=PASSWORD")
+    running = new(*SINGLE_REDIS, "--config-from-secret=requirepass=own/password").apply(api)
     assert "protected mode" not in new(*SINGLE_REDIS).notes
     refused = new(*SINGLE_REDIS, "--topology=leader")
     assert (refused.text, "same password in masterauth" in refused.notes) == ("", True)
@@ -446,10 +451,9 @@ def test_only_objects_with_shell_variables_are_marked_for_flux(line, new):
 
 
 def test_stateful_set_without_a_port_gets_a_headless_service_also_while_it_runs(new, api):
-    old = new(*WORKER, "--offline").apply(api)
+    old = new(*WORKER, "--no-recommended").apply(api)
     assert "Service" not in old.objects
-    assert "--recommended, or run: kubectl create service clusterip worker --clusterip=None" in old.notes
-    assert "Service" in new(*WORKER, "--offline", "--recommended").objects
+    assert "--no-recommended, or run: kubectl create service clusterip worker --clusterip=None" in old.notes
     for _ in ("absent", "ours"):
         objects = new(*WORKER).apply(api).objects
         assert objects["StatefulSet"]["spec"] == old.objects["StatefulSet"]["spec"]
@@ -463,7 +467,6 @@ def test_stateful_set_without_a_port_gets_a_headless_service_also_while_it_runs(
         {"services/worker": {"spec": {"clusterIP": "None"}}},
         {"services/worker": {"metadata": {"annotations": {GENERATED: "true"}}, "spec": {"ports": [{"port": 1}]}}},
         {"services/worker": 403},
-        {"v1/services": [{"metadata": {"name": "worker", "namespace": "other"}}]},
     ],
 )
 def test_service_that_may_be_of_the_user_is_left_alone(responses, new, api):
@@ -474,3 +477,8 @@ def test_service_that_may_be_of_the_user_is_left_alone(responses, new, api):
 @pytest.mark.parametrize("line", [WORKER, ("core/elasticsearch", "--storage=1Gi")])
 def test_defaults_tie_no_new_workload_to_a_namespace(line, new):
     assert "namespace" not in new(*line).objects["Service"]["metadata"]
+
+
+def test_service_of_another_namespace_is_out_of_the_manifests_reach(new, api):
+    api["v1/services"] = [{"metadata": {"name": "worker", "namespace": "other"}}]
+    assert new(*WORKER).objects["Service"]["metadata"]["namespace"] == "shop"

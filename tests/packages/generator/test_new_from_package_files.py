@@ -21,7 +21,8 @@ def new(depot):
         templates = files or {"config/settings.toml": "{{toToml cfg}}"} | RELOADS
         depot.origins.package(WEB, SERVICE | {"default.toml": config} | templates, **metadata)
         depot.publish(WEB, "source ../other/plan.sh", config)
-        result = run("new", "acme/web", "--builder", depot.url, "--offline", "--accept-license", *options)
+        line = ("--offline", "--assume-new", "--accept-license", "--image=registry.example.com", *options)
+        result = run("new", "acme/web", "--builder", depot.url, *line)
         assert result.exit_code == 0, result.stderr
         assert inject(result.stdout).exit_code == 0
         return result
@@ -40,7 +41,7 @@ def pod(result):
         ({"SHUTDOWN_TIMEOUT": "soon"}, [], None, None),
         ({"SHUTDOWN_SIGNAL": "USR1"}, [], "8", None),
         ({"SHUTDOWN_TIMEOUT": "40"}, [], "40", 43),
-        ({"SHUTDOWN_TIMEOUT": "90"}, ["--topology=leader"], "90", 95),
+        ({"SHUTDOWN_TIMEOUT": "90"}, ["--topology=leader", "--ready-command=true"], "90", 95),
     ],
 )
 def test_pod_stops_as_its_package_declares(new, metadata, options, timeout, grace):
@@ -112,19 +113,20 @@ def test_loopback_in_a_template_is_pointed_out(new):
     assert "config/a.conf:3 of the package makes the service listen on loopback" in new("", files=files).stderr
 
 
-def test_service_that_keeps_data_is_offered_storage(new):
-    files = {"config/a.conf": "dir {{pkg.svc_data_path}}"}
-    assert "keeps data, which is lost when a pod is replaced: add --storage" in new("a = 1", files=files).stderr
-    assert "keeps data" not in new("a = 1", "--storage", "1Gi", files=files).stderr
-
-
-def test_generated_run_script_is_no_sign_of_data(new):
-    assert "keeps data" not in new("a = 1", files={"run": "#!/bin/sh\nexport HOME=/hab/svc/web/data\n"}).stderr
+@pytest.mark.parametrize(
+    ("files", "kind"),
+    [
+        ({"config/a.conf": "dir {{pkg.svc_data_path}}"}, "StatefulSet"),
+        ({"run": "#!/bin/sh\nexport HOME=/hab/svc/web/data\n"}, "Deployment"),  # The build generates this script.
+    ],
+)
+def test_service_that_keeps_data_gets_a_volume(new, files, kind):
+    assert parse_yaml_stream(new("a = 1", files=files).stdout)[0]["kind"] == kind
 
 
 def test_binds_and_hooks_are_those_of_the_package(new):
     plain = new("a = 1", BINDS="database=port host")
-    assert "add --bind database:SERVICE.GROUP" in plain.stderr
+    assert "add --bind database:service/SERVICE" in plain.stderr
     assert "habitat.sh/health-check-interval" not in plain.stdout
 
 

@@ -17,7 +17,7 @@ from testbed.servers.apiserver import FakeApiServer, fake_api_server
 from testbed.servers.builder import FakeBuilder
 from testbed.supervisor.startup.expansion import expand
 from tests.admission.workloads import warnings_at_apply
-from tests.packages.generator.test_new import LEADER_GROUP, READY, generate, pod, run_new
+from tests.packages.generator.test_new import LEADER_GROUP, generate, pod, run_new
 from tests.packages.hooks.postgresql.member import PLAN
 from tests.support.script_facts import launch_facts
 from webhook.common.plans import catalog
@@ -63,7 +63,7 @@ def test_redis_group_gets_a_password_that_only_its_secret_has(builder: FakeBuild
     assert password not in str(documents[0])
     again = run_new(builder, *LEADER_GROUP)
     assert password not in again.stdout
-    assert ("generates new values" in again.stderr, "protected mode" in again.stderr) == (True, False)
+    assert "protected mode" not in again.stderr
 
 
 @pytest.mark.parametrize(
@@ -75,22 +75,17 @@ def test_redis_group_gets_a_password_that_only_its_secret_has(builder: FakeBuild
         (("--config", 'protected-mode = "yes"'), {"protected-mode": "yes", "min-slaves-to-write": 1}, True),
         (OPEN, {"protected-mode": "no", "min-slaves-to-write": 1}, False),
         (("--replicas=1", "--config", 'requirepass = "a"'), {"requirepass": "a", "masterauth": "a"}, False),
-        (("--topology", "standalone"), {}, False),
+        (("--topology", "standalone"), {}, True),
+        (("--topology", "standalone", *OPEN), {"protected-mode": "no"}, False),
+        (("--topology", "standalone", "--config", 'requirepass = "a"'), {"requirepass": "a"}, False),
     ],
 )
 def test_flags_win_over_the_settings_of_a_plan(
     arguments: tuple[str, ...], config: dict[str, Any], has_secret: bool, builder: FakeBuilder
 ) -> None:
-    documents = generate(builder, *LEADER_GROUP, *arguments)
+    documents = generate(builder, *LEADER_GROUP, "--storage=none", *arguments)
     assert tomllib.loads(pod(documents[0])[0].get("habitat.sh/config", "")) == config
     assert (secret_of(documents) is not None) == has_secret
-
-
-def test_command_that_sets_everything_gets_nothing_added(builder: FakeBuilder, monkeypatch: pytest.MonkeyPatch) -> None:
-    arguments = (*LEADER_GROUP, *OPEN, "--config", "min-slaves-to-write = 1  # fence", "--ready-command", READY)
-    with_plan = generate(builder, *arguments)
-    monkeypatch.setattr(catalog, "PLANS", [])
-    assert generate(builder, *arguments) == with_plan
 
 
 def test_plan_applies_to_its_versions_and_sets_tables(builder: FakeBuilder, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -119,6 +114,7 @@ def test_plan_applies_to_its_versions_and_sets_tables(builder: FakeBuilder, monk
 
 MASTER, SYNCED, COPYING = "role:master", "role:slave\nmaster_link_status:up", "role:slave\nmaster_link_status:down"
 REWRITES = "aof_rewrite_in_progress:1\naof_rewrite_scheduled:0\naof_last_rewrite_time_sec:"
+AOF_FAILS, SAVE_FAILS = "aof_last_write_status:err", "rdb_last_bgsave_status:err\naof_enabled:"
 FOLLOWS = "slaveof 10.0.0.1 7000"
 
 
@@ -132,6 +128,10 @@ FOLLOWS = "slaveof 10.0.0.1 7000"
         (FOLLOWS, f"{REWRITES}0\n{SYNCED}", True),
         ("", f"{REWRITES}-1\n{MASTER}", True),
         (FOLLOWS, MASTER, False),
+        (FOLLOWS, f"{AOF_FAILS}\n{SYNCED}", False),
+        (FOLLOWS, f"{SAVE_FAILS}0\n{SYNCED}", False),
+        (FOLLOWS, f"{SAVE_FAILS}1\n{SYNCED}", True),
+        ("", f"{SAVE_FAILS}0\n{MASTER}", True),  # It answers PING only if its settings let it accept writes.
         (f"# slaveof <masterip> <masterport>{FOLLOWS}", MASTER, False),  # Supervisor 2 renders this.
     ],
 )
@@ -171,16 +171,6 @@ def test_redis_is_ready_with_every_spelling_of_a_password(password: str, builder
             assert subprocess.run(command, cwd=tmp_path, env=variables, check=False).returncode == 0
         finally:
             server.kill()
-
-
-@pytest.mark.parametrize(("package", "effect"), [("core/mysql", "lose all data"), ("core/postgresql", "standbys")])
-def test_plan_that_fails_as_a_leader_group_gets_a_warning(package: str, effect: str, builder: FakeBuilder) -> None:
-    result = run_new(builder, package, "--topology=leader", "--accept-license", "--image=mirror/db:1")
-    assert result.exit_code == 0
-    assert f"{package} does not work as a leader group" in result.stdout
-    assert (effect in result.stderr, "--ready-command" in result.stderr) == (True, False)
-    assert [package in warning for warning in warnings_at_apply(result.stdout)] == [True]
-    assert "does not work" not in run_new(builder, package).output
 
 
 @pytest.mark.parametrize("package", ["core/postgresql13", "core/postgresql17"])
@@ -227,7 +217,7 @@ def test_postgresql_settings_follow_the_size_and_the_flags(
     assert (secret_of(documents) is not None, "secretName" in str(spec)) == (has_secret, has_secret)
 
 
-@pytest.mark.parametrize("flags", [(), ("--storage=1Gi",), ("--storage=1Gi", "--restricted")], ids=str)
+@pytest.mark.parametrize("flags", [("--storage=none",), ("--storage=1Gi",), ("--storage=1Gi", "--restricted")], ids=str)
 @pytest.mark.parametrize("package", ["core/redis", "core/postgresql17"])
 def test_database_group_has_the_restart_script_and_is_known_to_replicate(package, flags, builder: FakeBuilder) -> None:
     workload, *_ = parse_yaml_stream(run_new(builder, package, "--topology=leader", "--accept-license", *flags).stdout)
@@ -251,7 +241,6 @@ def test_every_public_plan_of_postgresql_has_the_defect(name: str) -> None:
         (("core/postgresql17", "--topology=leader", "--config=log_level = 'x'"), "mean settings.log_min_messages?"),
         (("core/postgresql17", "--topology=leader", "--config=settings.a_b.max = 1"), 'write settings."a_b.max"'),
         (("core/postgresql17", "--topology=leader", "--config=a_b.max = 1"), 'mean settings."a_b.max"?'),
-        (("core/postgresql17",), "default for superuser.password is public"),
     ],
 )
 def test_misleading_setting_gets_a_note(arguments: tuple[str, ...], note: str, builder: FakeBuilder) -> None:
@@ -270,7 +259,7 @@ def test_lost_and_found_is_removed_only_for_a_plan_that_needs_an_empty_volume(bu
     [cleaner], [service] = spec["initContainers"], spec["containers"]
     assert f"rmdir {cleaner['volumeMounts'][0]['mountPath']}/lost+found" in cleaner["command"][-1]
     assert (cleaner["image"], cleaner["securityContext"]) == (service["image"], service["securityContext"])
-    assert "initContainers" not in pod(generate(builder, "core/mysql")[0])[1]
+    assert "initContainers" not in pod(generate(builder, "core/mysql", "--storage=none")[0])[1]
     assert "initContainers" not in pod(generate(builder, "acme/mysql", "--storage=1Gi")[0])[1]
 
 
@@ -281,17 +270,17 @@ def in_cluster(api: FakeApiServer, builder: FakeBuilder, *arguments: str) -> Any
 
 
 def test_stateful_set_is_checked_with_its_claim_templates(api: FakeApiServer, builder: FakeBuilder) -> None:
-    [note] = in_cluster(api, builder, *OPEN, "--storage=1Gi").stderr.splitlines()
+    [note] = in_cluster(api, builder, *OPEN, "--storage=1Gi", "--image=registry.example.com").stderr.splitlines()
     assert "Lua scripts" in note
 
 
 @pytest.mark.parametrize(
     ("arguments", "ring", "is_noticed"),
     [
-        (("--name=cache",), "default", True),
-        (("--name=cache", "--topology=standalone"), "default", True),
-        (("--name=cache", "--group=cache"), "default", False),
-        (("--name=cache",), "other", False),
+        (("--name=cache", "--group=default"), "default", True),
+        (("--name=cache", "--group=default", "--topology=standalone"), "default", True),
+        (("--name=cache",), "default", False),
+        (("--name=cache", "--group=default"), "other", False),
         ((), "default", False),
     ],
 )
@@ -301,7 +290,7 @@ def test_other_workload_in_the_same_group_is_noticed(
     running = template(topology="leader", ring=ring) | {"apiVersion": "v1", "kind": "Pod"}
     running["metadata"] |= {"name": "redis-abc-1", "namespace": "shop"}
     api["pods"] = [stored(inject_with_engine(running), owner="redis-abc", labels={"pod-template-hash": "abc"})]
-    notes = in_cluster(api, builder, *arguments).stderr
+    notes = in_cluster(api, builder, "--storage=none", *arguments).stderr
     assert ("group redis.default of Deployment/redis" in notes, "add --group cache" in notes) == (
         is_noticed,
         is_noticed,

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.packages.generator.test_new_existing import POSTGRESQL, REDIS, WEB, api, new
+from tests.packages.generator.test_new_existing import OWN_GROUP, POSTGRESQL, REDIS, WEB, api, new
 from webhook.common.plans.catalog import find_plan
 
 __all__ = ["api", "new"]
@@ -27,12 +27,10 @@ def added(printed):
         ((*REDIS, "--config=min-slaves-max-lag = 30"), (None, None)),
         ((*REDIS, "--no-recommended"), (None, None)),
         ((*REDIS, "--replicas=1", "--no-recommended"), (None, None)),
-        ((*REDIS, "--offline"), (None, None)),
-        ((*REDIS, "--offline", "--recommended"), ("12", None)),
         (POSTGRESQL, (None, None)),
         (("core/etcd", "--clustered"), (None, None)),
-        ((*WEB, "--topology=leader"), (None, None)),
-        ((*WEB, "--topology=leader", "--replicas=1"), (None, "AlwaysAllow")),
+        ((*WEB, *OWN_GROUP), (None, None)),
+        ((*WEB, *OWN_GROUP, "--replicas=1"), (None, "AlwaysAllow")),
     ],
 )
 def test_new_workload_gets_what_is_safe_for_it(line, expected, new):
@@ -88,88 +86,32 @@ def test_own_eviction_policy_stays(new, api):
 
 
 def test_single_pod_loses_the_policy_when_it_grows(new, api):
-    new(*WEB, "--topology=leader", "--replicas=1").apply(api)
-    assert added(new(*WEB, "--topology=leader", "--replicas=3")) == (None, None)
+    new(*WEB, *OWN_GROUP, "--replicas=1").apply(api)
+    assert added(new(*WEB, *OWN_GROUP, "--replicas=3")) == (None, None)
 
 
-@pytest.mark.parametrize(
-    ("line", "seconds"),
-    [
-        (REDIS, "25"),
-        ((*REDIS, "--offline", "--recommended"), None),
-        ((*REDIS, "--ready-command=true"), None),
-        ((*REDIS, '--config=appendonly = "no"'), None),
-        (("core/redis", "--topology=leader"), None),
-        (("core/redis", "--storage=1Gi"), None),
-        ((*WEB, "--topology=leader", "--storage=1Gi"), None),
-    ],
-    ids=["new", "may run", "own command", "only snapshots", "no volume", "no leader", "own package"],
-)
-def test_only_a_new_redis_group_with_volumes_replaces_an_unhealthy_leader(line, seconds, new):
-    assert new(*line).annotations.get(UNHEALTHY) == seconds
-
-
-def test_running_redis_is_only_advised_to_replace_an_unhealthy_leader_and_keeps_its_own_time(new, api):
-    first = new(*REDIS)
-    del first.annotations[UNHEALTHY]
-    first.apply(api)
-    again = new(*REDIS)
-    assert (again.annotations, f"lacks {UNHEALTHY}" in again.notes) == (first.annotations, True)
-    new(*REDIS, "--recommended").apply(api).annotations[UNHEALTHY] = "90"
-    again = new(*REDIS)
-    assert (again.annotations[UNHEALTHY], "lacks" in again.notes) == ("90", False)
-
-
-def test_running_redis_with_only_snapshots_is_not_advised_to_replace_its_leader_but_keeps_its_own_time(new, api):
-    running = new(*REDIS, "--offline").apply(api)
-    assert f"lacks {UNHEALTHY}" not in new(*REDIS).notes
-    assert UNHEALTHY not in new(*REDIS, "--recommended").annotations
-    running.annotations[UNHEALTHY] = "90"
-    assert new(*REDIS).annotations[UNHEALTHY] == "90"
-
-
-@pytest.mark.parametrize(
-    ("options", "edits", "is_warned"),
-    [
-        ((), {}, True),
-        (("--ready-command=true",), {UNHEALTHY: "25"}, True),
-        (("--ready-command=true",), {}, False),
-        (("--replicas=1",), {}, False),
-        ((), {"habitat.sh/leader-appointment": "none"}, False),
-    ],
-    ids=["usual", "own command and time", "no time", "one pod", "no appointment"],
-)
-def test_redis_that_gives_up_its_append_only_file_is_warned_if_it_can_hand_over(options, edits, is_warned, new, api):
-    running = new(*REDIS, *options).apply(api)
-    running.annotations.update(edits)
-    again = new(*REDIS, *options, '--config=appendonly = "no"')
-    assert again.annotations.get(UNHEALTHY) == running.annotations.get(UNHEALTHY)
-    assert (f"a handover by {UNHEALTHY}" in again.notes) == is_warned
-
-
-@pytest.mark.parametrize("secret", [(), ("--secret=mine",)], ids=["known settings", "unreadable settings"])
-@pytest.mark.parametrize(
-    ("options", "edits"),
-    [(("--replicas=1",), {}), ((), {"habitat.sh/leader-appointment": "none"})],
-    ids=["one pod", "no appointment"],
-)
-def test_running_redis_that_cannot_hand_over_is_not_advised_to_restart_for_that(options, edits, secret, new, api):
-    line = *REDIS, *options, *secret
-    running = new(*line).apply(api)
-    del running.annotations[UNHEALTHY]
-    running.annotations.update(edits)
-    api["secrets/mine"] = 403
-    assert f"lacks {UNHEALTHY}" not in new(*line).notes
-
-
-def test_running_redis_whose_secret_is_unreadable_replaces_its_leader_only_after_an_edit(new, api):
-    line = *REDIS, "--secret=mine"
-    running = new(*line).apply(api)
-    del running.annotations[UNHEALTHY]
-    api["secrets/mine"] = 403
-    again = new(*line, "--recommended")
-    step = 'if appendonly is on and stays on, set that annotation to "25" yourself, which starts a rollout'
-    assert (UNHEALTHY in again.annotations, step in again.notes) == (False, True)
+def test_redis_pauses_unless_its_user_prefers_availability(new, api):
+    running = new(*REDIS).apply(api)
+    assert UNHEALTHY not in running.annotations
     running.annotations[UNHEALTHY] = "25"
-    again = new(*line)
-    assert (again.annotations[UNHEALTHY], f"lacks {UNHEALTHY}" in again.notes) == ("25", False)
+    assert new(*REDIS).apply(api).annotations[UNHEALTHY] == new(*REDIS).annotations[UNHEALTHY] == "25"
+
+
+@pytest.mark.parametrize("timeout", [5, 20])
+@pytest.mark.parametrize(("seconds", "kept"), [("25", None), ("90", "90")])
+def test_redis_loses_the_time_that_was_printed_and_gets_the_new_command(seconds, kept, timeout, new, api):
+    current, running = new(*REDIS), new(*REDIS)
+    running.container["readinessProbe"]["exec"]["command"][-1] = "redis-cli info | grep master_link_status:up"
+    running.annotations[UNHEALTHY] = seconds
+    running.apply(api).container["readinessProbe"]["timeoutSeconds"] = timeout
+    again = new(*REDIS)
+    assert (again.annotations.get(UNHEALTHY), f"removes {UNHEALTHY}" in again.notes) == (kept, not kept)
+    assert again.container["readinessProbe"] == current.container["readinessProbe"] | {"timeoutSeconds": timeout}
+
+
+def test_running_group_adopts_a_restart_delay_only_with_the_flag(new, api):
+    delay = "habitat.sh/restart-delay"
+    new(*REDIS).without(delay).apply(api)
+    again = new(*REDIS)
+    assert (delay in again.annotations, f"lacks {delay}" in again.notes) == (False, True)
+    assert new(*REDIS, "--recommended").annotations[delay] == "10"

@@ -36,7 +36,11 @@ def test_manifest_of_each_plan_passes_strict_and_stays_the_same(line, new, api):
     assert (second.text, re.findall("the manifest (?:changes|removes|adds|keeps) .*", second.notes)) == (first.text, [])
 
 
-@pytest.mark.parametrize("plan", [plan for plan in PLANS if plan.presets or plan.is_database], ids=lambda p: p.names[0])
+@pytest.mark.parametrize(
+    "plan",
+    [plan for plan in PLANS if plan.presets or plan.is_database or plan.login.passwords],
+    ids=lambda p: p.names[0],
+)
 def test_plan_with_a_setup_is_in_the_manual_and_has_valid_scripts(plan):
     assert plan.manual
     for setup in (plan.leader, *plan.presets):
@@ -51,17 +55,10 @@ def test_readiness_command_of_a_new_redis_group_ends_by_itself(client, is_ready,
     *shell, script = new("core/redis", "--topology=leader").container["readinessProbe"]["exec"]["command"]
     command = [
         *shell,
-        script.replace("/hab/svc", str(tmp_path)).replace("sleep 5 ", f"sleep {600 if is_ready else 1} "),
+        script.replace("/hab/svc", str(tmp_path)).replace("sleep 60 ", f"sleep {600 if is_ready else 1} "),
     ]
     result = subprocess.run(command, env={"PATH": f"{tmp_path}:{os.environ['PATH']}"}, capture_output=True, timeout=60)
     assert (result.returncode == 0) is is_ready
-
-
-@pytest.mark.parametrize("options", [(), ("--offline",)], ids=["with the timer", "without it"])
-def test_running_redis_group_keeps_its_readiness_command(options, new, api):
-    running = new("core/redis", "--topology=leader", *options).apply(api).container["readinessProbe"]
-    assert ("sleep" in running["exec"]["command"][-1]) is (not options)
-    assert new("core/redis", "--topology=leader").container["readinessProbe"] == running
 
 
 @pytest.mark.parametrize(
@@ -78,8 +75,9 @@ def test_risky_preset_reaches_only_a_new_workload_or_one_that_asks(line, new, ap
     def outcome(printed):
         return RISKY[line] in printed.text, "add --recommended" in printed.notes
 
-    assert outcome(new(*line)) == outcome(new(*line, "--offline", "--recommended")) == (True, False)
-    assert outcome(new(*line, "--offline").apply(api)) == outcome(new(*line)) == (False, True)
+    assert outcome(new(*line)) == (True, False)
+    assert outcome(new(*line, "--no-recommended").apply(api)) == (False, False)
+    assert outcome(new(*line)) == (False, True)
     adopted = new(*line, "--recommended").apply(api)
     assert (outcome(adopted), new(*line).text) == ((True, False), adopted.text)
 
@@ -90,7 +88,9 @@ def test_broker_with_a_login_of_its_own_gets_no_other(option, new, api):
         assert "admin" not in new("core/rabbitmq", SINGLE, option).apply(api).text.lower()
 
 
-@pytest.mark.parametrize(("options", "quota"), [([SINGLE], str(2**28)), (["--storage=1Ti"], str(2**33)), ([], None)])
+@pytest.mark.parametrize(
+    ("options", "quota"), [([SINGLE], str(2**28)), (["--storage=1Ti"], str(2**33)), (["--storage=none"], None)]
+)
 def test_quota_of_etcd_fits_its_volume(options, quota, new):
     assert variables(new("core/etcd", *options)).get("ETCD_QUOTA_BACKEND_BYTES") == quota
 
@@ -102,10 +102,10 @@ def test_variables_for_etcdctl_follow_the_settings_and_break_no_readiness_comman
     assert "ETCDCTL_" not in new(*line, "--ready-command=etcdctl --endpoints=a endpoint health").text
 
 
-@pytest.mark.parametrize("option", ["--offline", "--name=a", "--config=server.mode=false"])
+@pytest.mark.parametrize("option", ["--name=a --group=b", "--config=server.mode=false"])
 def test_consul_that_may_be_no_single_new_server_stays_as_it_is(option, new, api):
     for _ in ("new", "running"):
-        printed = new("core/consul", "--config=ports.http=8500", option).apply(api)
+        printed = new("core/consul", "--config=ports.http=8500", *option.split()).apply(api)
         assert ("env" in printed.container, "expect" in printed.text) == (False, False)
 
 
@@ -135,7 +135,7 @@ def test_ports_between_members_are_declared_but_not_offered_to_clients(new):
     printed = new("core/rabbitmq", CLUSTER)
     assert [port["containerPort"] for port in printed.container["ports"]] == [7000, 4369, 25672]
     assert printed.text.count(" port: 4369") == 1
-    assert "4369" not in new("core/rabbitmq", CLUSTER, "--offline").text
+    assert "4369" not in new("core/rabbitmq", CLUSTER, "--no-recommended").text
 
 
 @pytest.mark.parametrize(("size", "advice"), [("2Gi", ["--cascade=orphan"]), ("1024Mi", []), ("1M", ["cannot shrink"])])

@@ -26,12 +26,9 @@ def is_prepared(printed):
         (("core/mariadb", STORAGE), True),
         (("core/mariadb", STORAGE, "--image=example.com/own:1"), True),
         (("acme/ledger", STORAGE, "--image=example.com/own:1"), False),
-        (("core/mariadb", STORAGE, "--offline", "--recommended"), False),
-        (("acme/ledger", STORAGE, "--offline", "--recommended"), False),
-        (("acme/ledger", STORAGE, "--offline"), False),
         (("acme/ledger", STORAGE, "--no-recommended"), False),
         (("acme/ledger", STORAGE, "--restricted"), False),
-        (("acme/ledger",), False),
+        (("acme/ledger", "--storage=none"), False),
         (("core/redis", STORAGE), False),
         (("core/dex", STORAGE), False),
     ],
@@ -45,7 +42,7 @@ def test_only_a_new_volume_of_an_untried_package_is_prepared(line, is_printed, n
 
 @pytest.mark.parametrize("flags", [(), ("--recommended",)])
 def test_running_pods_do_not_change(flags, new, api):
-    new("acme/ledger", STORAGE, "--offline").apply(api)
+    new("acme/ledger", STORAGE, "--no-recommended").apply(api)
     assert not is_prepared(new("acme/ledger", STORAGE, *flags))
 
 
@@ -54,7 +51,7 @@ def test_no_recommended_removes_the_script_for_an_image_without_a_shell(new, api
     assert not is_prepared(new("acme/ledger", STORAGE, "--no-recommended"))
 
 
-@pytest.mark.parametrize("before", [(), (STORAGE, "--offline")], ids=["a Deployment", "no var"])
+@pytest.mark.parametrize("before", [(), (STORAGE, "--no-recommended", "--no-keep-var")], ids=["a Deployment", "no var"])
 def test_new_mount_is_prepared(before, new, api):
     new("acme/ledger", *before, template=VAR).apply(api)
     assert is_prepared(new("acme/ledger", STORAGE, "--keep-var", template=VAR))
@@ -78,7 +75,7 @@ def test_package_that_is_known_to_fail_gets_a_note_until_its_volume_is_prepared(
     def note(*flags):
         return "does not start on a new volume" in new("core/mariadb", STORAGE, *flags).notes
 
-    assert [note(), note("--offline"), note("--restricted")] == [False, True, True]
+    assert [note(), note("--restricted")] == [False, True]
 
 
 @pytest.mark.parametrize(

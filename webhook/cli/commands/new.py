@@ -31,16 +31,16 @@ from webhook.packages.generator.flags import (
     check_name,
     check_size,
     parse_config,
+    parse_secret_settings,
     workload_options,
 )
 from webhook.packages.generator.generate import generate
 from webhook.packages.generator.headless_service import needs_headless_service
+from webhook.packages.generator.losses import check_known
 from webhook.packages.generator.model import (
-    WorkloadOptions,
     setup_of,
 )
 from webhook.packages.generator.notes import Preflight, all_notes
-from webhook.packages.generator.supervisor import restart_delay_obstacle
 from webhook.packages.images.building.build import release_tag
 from webhook.packages.images.habitat.builder_client import BuilderError
 from webhook.packages.images.habitat.builder_lookup import describe_from_builder
@@ -50,7 +50,6 @@ from webhook.packages.images.habitat.errors import PackageError
 from webhook.packages.images.habitat.ident import Ident
 from webhook.packages.images.habitat.inspection import describe_package
 from webhook.packages.images.habitat.keys import PinnedKeys
-from webhook.packages.images.habitat.local_build import find_build
 from webhook.packages.images.habitat.release import Package
 from webhook.packages.images.habitat.sources import Sources
 from webhook.packages.images.habitat.unpack import SizeLimit
@@ -59,7 +58,7 @@ _EPILOG = f"""{PACKAGE_HELP}
 
 \b
 Examples:
-  {PROGRAM} new core/redis --accept-license | kubectl apply -f -
+  {PROGRAM} new core/redis --image registry.example.com --accept-license | kubectl apply -f -
   {PROGRAM} new core/redis --topology leader --image registry.example.com --accept-license > redis.yaml
   {PROGRAM} new core/etcd --clustered --storage 20Gi --accept-license
   {PROGRAM} new acme/web --bind database:service/postgresql15-leader --config 'workers = 4' --accept-license
@@ -72,8 +71,8 @@ Examples:
 Exit status:
   0  success; notes on standard error list what is left to set
   2  invalid usage, a package that cannot run as a service, no response from Builder,
-     an error of the API server, a change that would harm the running workload,
-     or a cluster that cannot be read for a workload that keeps data
+     an error of the API server, a manifest that would lose data or have a public password,
+     or a workload with data for which no cluster was read
 """
 
 
@@ -105,14 +104,16 @@ Exit status:
     default="",
     callback=checked_as(GROUP),
     metavar="NAME",
-    help="Service group. Workloads of one package in the same group share one leader.  [default: default]",
+    help="Service group. Workloads of one package in the same group share one leader.  [default: as in the "
+    "running workload; for a new one with data or a leader, its --name; otherwise default]",
 )
 @click.option(
     "--storage",
     default="",
     callback=checked_by(check_size),
-    metavar="SIZE",
-    help="Print a StatefulSet that gives each pod a volume of this size for the service's data, such as 10Gi.",
+    metavar="SIZE|none",
+    help="Print a StatefulSet that gives each pod a volume of this size for the service's data. With none, the data "
+    f"ends with the pods.  [default: as in the running workload; {DEFAULT_STORAGE} for a new one that keeps data]",
 )
 @click.option(
     "--keep-var/--no-keep-var",
@@ -132,7 +133,8 @@ Exit status:
     default="",
     callback=checked_by(check_image),
     metavar="REGISTRY|IMAGE",
-    help="A registry that has the image as ORIGIN/NAME:VERSION-RELEASE, or a full image name with a tag.",
+    help="A registry that has the image as ORIGIN/NAME:VERSION-RELEASE, or a full image name with a tag. Without "
+    "it, the nodes pull nothing, so the image has to be loaded into them.",
 )
 @click.option("--repository", default="", metavar="PATH", help="Use PATH instead of ORIGIN/NAME in the image name.")
 @click.option("--accept-license", "license", is_flag=True, help="Accept Chef's license for the pods.")
@@ -152,6 +154,14 @@ Exit status:
     callback=parsed_by(parse_config),
     metavar="TOML",
     help="Override a default setting of the package. Can be repeated. A later run without it removes the setting.",
+)
+@click.option(
+    "--config-from-secret",
+    "secret_settings",
+    multiple=True,
+    callback=parsed_by(parse_secret_settings),
+    metavar="SETTING=SECRET/KEY",
+    help="Take a setting from one key of a Secret. Can be repeated. A later run without it keeps the setting.",
 )
 @click.option(
     "--secret",
@@ -180,15 +190,21 @@ Exit status:
 @click.option(
     "--offline",
     is_flag=True,
-    help="Do not read the cluster, so keep nothing of a running workload. Builder is still contacted: to work without "
-    "a network, name a .hart file, or a directory with --from.",
+    help="Do not read the cluster, so keep nothing of a running workload. One with data then needs --assume-new. "
+    "Builder is still contacted: to work without a network, name a .hart file, or a directory with --from.",
+)
+@click.option(
+    "--assume-new",
+    is_flag=True,
+    help="If no cluster is read, or it has only the workload's claims, print the manifest for a new workload. Applying "
+    "that to a workload with data can lose the data.",
 )
 @connection_options
-def new(*, defaults: bool, force: bool, offline: bool, **values: Any) -> None:
+def new(*, defaults: bool, force: bool, offline: bool, assume_new: bool, **values: Any) -> None:
     """Print a Deployment or a StatefulSet, and Services, for a Habitat package.
 
     Ports, binds, and the default configuration come from the package. Comments in the manifest say what is left to fill
-    in. A leader group of a known public package gets its readiness command, its settings, and a Secret with passwords.
+    in. A new workload with data gets a volume. A known public package gets its settings, and a Secret with passwords.
     If the workload runs already, it keeps its passwords, its choice of hooks, and your edits in the cluster. It loses a
     setting whose --config you omit, so repeat each --config in every run.
     Notes name each live value that the manifest changes, and a warning says if its release is older.
@@ -217,14 +233,13 @@ def new(*, defaults: bool, force: bool, offline: bool, **values: Any) -> None:
     source = str(package_flags.package) if isinstance(package_flags.package, Path) else ""
     try:
         workload = workload_options(description, source=source, plan=plan, **values)
+        reads_service = needs_headless_service(description, workload)
+        existing = Existing() if offline else read_existing(kubeconfig, context, workload, reads_service=reads_service)
+        check_known(workload, existing, assume_new=assume_new)
+        read = partial(read_objects, kubeconfig, context, existing.namespace)
+        manifest = generate(description, workload, existing, read)
     except FlagError as error:
         raise click.UsageError(str(error)) from None
-    existing = Existing() if offline else _read_existing(description, workload, kubeconfig, context)
-    if workload.leader:
-        with package_errors():
-            obstacle = restart_delay_obstacle(description, workload.image, _supervisor_sources(package_flags))
-        workload = replace(workload, restart_delay_obstacle=obstacle)
-    manifest = generate(description, workload, existing, partial(read_objects, kubeconfig, context, existing.namespace))
     echo_data(manifest.text, nl=False)
     warn(*leftover_warnings(manifest.workload, existing), *downgrade_warnings(manifest.workload, existing.workload))
     note(*package_notes)
@@ -234,29 +249,6 @@ def new(*, defaults: bool, force: bool, offline: bool, **values: Any) -> None:
         warnings = (error.message, f"the namespace needs the label {INJECTION_LABEL}=enabled")
         preflight = Preflight(warnings, is_offline=True)
     note(*all_notes(manifest, existing, preflight))
-
-
-def _read_existing(
-    description: Description, workload: WorkloadOptions, kubeconfig: Path | None, context: str
-) -> Existing:
-    """Return what the cluster has of a workload. Raises CommandError if that is unknown, and data depends on it."""
-    may_have_passwords = any(setup.passwords for setup in (workload.setup, *workload.plan.presets))
-    secret_name = workload.secret_name if may_have_passwords else workload.own_secret
-    existing = read_existing(
-        kubeconfig,
-        context,
-        workload.namespace,
-        workload.name,
-        has_claims=workload.has_claims,
-        secret_name=secret_name,
-        reads_service=needs_headless_service(description, workload),
-    )
-    if existing.failure and workload.has_state:
-        raise CommandError(
-            f"{existing.failure}. If {workload.name} runs already, a manifest that does not keep its settings and "
-            "passwords can lose its data. Try again when the cluster can be read, or add --offline if it is new"
-        )
-    return existing
 
 
 def _describe(package_flags: PackageOptions, *, needs_files: bool) -> Description:
@@ -289,13 +281,6 @@ def _metadata_is_empty(description: Description) -> str:
         f"Builder has sent neither the files nor the plan of {description.package}, so its binds and its default "
         "configuration are unknown. Promote the release to a channel other than unstable, or name its .hart file"
     )
-
-
-def _supervisor_sources(package_flags: PackageOptions) -> Sources:
-    """Return where `image` looks for a Supervisor. For local packages, Builder is not contacted."""
-    build = find_build(package_flags.package) if isinstance(package_flags.package, Path) else None
-    download_limit = None if package_flags.is_local else SizeLimit(0, "")
-    return package_flags.sources(PinnedKeys(), download_limit, build)
 
 
 def _is_in_local_folder(package_flags: PackageOptions) -> bool:

@@ -5,7 +5,7 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Annotated, Any, Literal
 
-from msgspec import Meta, Struct, field, structs
+from msgspec import Meta, Struct, field
 
 from webhook.common.objects.image_reference import major_version
 
@@ -126,10 +126,6 @@ class Setup(_Table, frozen=True, kw_only=True):
     """What `new` adds to a manifest."""
 
     ready_command: str = ""
-    unhealthy_after: int = 0
-    """If `ready_command` fails on a broken volume, the seconds after which a new group replaces such a leader."""
-    ready_timer: str = ""
-    """What replaces `{{timer}}` in that command, to end it after `{{seconds}}`. Only new groups get it."""
     hooks: str = ""
     """The folder of `webhook/packages/hooks` whose default.toml, config, and hooks replace those of the package."""
     annotations: Mapping[str, str] = field(default_factory=dict)
@@ -148,11 +144,6 @@ class Setup(_Table, frozen=True, kw_only=True):
     missing_exports: Mapping[str, str] = field(default_factory=dict)
     """The exports of the package that `hooks` leave empty, each with the section of the manual that helps."""
 
-    def with_timer(self, seconds: int | None) -> Setup:
-        """Return the setup with a complete readiness command, which has no timer if `seconds` is None."""
-        timer = "" if seconds is None else self.ready_timer.replace("{{seconds}}", str(seconds))
-        return structs.replace(self, ready_command=self.ready_command.replace("{{timer}}", timer))
-
     def settings_for(self, replicas: int) -> list[Setting]:
         """Return the settings for a group of this size."""
         return [setting for setting in self.settings if setting.min_replicas <= replicas <= setting.max_replicas]
@@ -166,7 +157,7 @@ class Preset(Setup, frozen=True, kw_only=True):
     for_new: str = ""
     """If the preset could harm a workload that runs, this names it for a note. It then needs --recommended there."""
     is_for_whole_group: bool = False
-    """Whether it would harm a group of several workloads. With --name, even a new workload then needs --recommended."""
+    """Whether it would harm a group of several workloads. One that may share its group then needs --recommended."""
     unless_settings: Sequence[str] = ()
     """The preset is left out if the user sets one of these, or has a configuration file or a bind that may."""
     unless_command: str = ""
@@ -249,6 +240,12 @@ class Plan(_Table, frozen=True, kw_only=True):
     """The variable with which a manifest can move that data."""
     cluster: Cluster | None = None
     presets: Sequence[Preset] = ()
+    login: Setup = field(default_factory=Setup)
+    """The password of a new single server. A running one never gets it, because its clients have the old one."""
+    public_passwords: Sequence[str] = ()
+    """The settings whose default lets anyone log in. `new` refuses a new workload that would keep one."""
+    lacks_login: bool = False
+    """Whether any client can read the data. A new workload then admits only its own namespace."""
 
     is_database: bool = False
     """Whether the service keeps data, and replicates it in a leader group. Only such a plan has the keys below.
@@ -271,7 +268,7 @@ class Plan(_Table, frozen=True, kw_only=True):
 
     @property
     def has_data(self) -> bool:
-        """Whether `new` and `status` advise a volume for the service."""
+        """Whether `new` gives the service a volume, and `status` advises one."""
         return bool(self.keeps_data or self.data_in_var or self.is_database or self.cluster)
 
     def covers(self, version: str) -> bool:

@@ -14,11 +14,14 @@ from webhook.common.kube.client import Client
 from webhook.common.kube.errors import NO_RESPONSE, ApiError, ConfigError, none_on_status
 from webhook.common.kube.kubeconfig import NoContextError
 from webhook.common.kube.paths import path_to
-from webhook.common.objects.raw import annotations_of, mapping, sequence
+from webhook.common.objects.raw import annotations_of, mapping, sequence, string
 from webhook.common.runtime.errors import CommandError
 from webhook.diagnosis.cluster.connection import describe_api_error
 from webhook.diagnosis.queries import collection_path, list_objects
 from webhook.packages.generator.existing import Existing, StoredData, StoredObject, StoredWorkload
+from webhook.packages.generator.model import WorkloadOptions
+
+_ROOTS = {"PodDisruptionBudget": "/apis/policy/v1", "NetworkPolicy": "/apis/networking.k8s.io/v1"}
 
 
 class _UnreadableError(Exception):
@@ -29,7 +32,7 @@ class _ServerError(CommandError):
     """The API server has failed, so a retry may know more."""
 
     def __init__(self, cause: str) -> None:
-        super().__init__(f"{cause}. Try again, or add --offline if the workload is new")
+        super().__init__(f"{cause}. Try again, or add --offline --assume-new if the workload is new")
         self.cause = cause
 
 
@@ -37,20 +40,8 @@ class _NoConnectionError(Exception):
     """The API server does not respond, or does not accept the user's credential."""
 
 
-def read_existing(
-    kubeconfig: Path | None,
-    context: str,
-    namespace: str,
-    name: str,
-    *,
-    has_claims: bool,
-    secret_name: str,
-    reads_service: bool,
-) -> Existing:
-    """Read as much as the user may. Raises CommandError if the API server fails, because a retry would know more.
-
-    An empty `namespace` means that of the context. An empty `secret_name` means that no passwords are needed.
-    """
+def read_existing(kubeconfig: Path | None, context: str, flags: WorkloadOptions, *, reads_service: bool) -> Existing:
+    """Read as much as the user may. Raises CommandError if the API server fails, because a retry would know more."""
     try:
         client = Client.connect(kubeconfig, context=context, as_user=True)
     except ConfigError as error:
@@ -58,12 +49,9 @@ def read_existing(
         return Existing(failure=str(error) if is_named or not _has_no_cluster(error) else "")
     with closing(client):
         try:
-            existing = _read(client, namespace, name, has_claims=has_claims, secret_name=secret_name)
-            if reads_service:
-                existing.service = _read_service(client, existing, name, has_scope=bool(namespace))
-        except _NoConnectionError as error:
-            return Existing(is_unreadable=True, doubt=str(error), failure=str(error))
-    return existing
+            return _read(client, flags, reads_service=reads_service)
+        except (_NoConnectionError, _UnreadableError) as error:
+            return Existing(failure=str(error))
 
 
 def read_objects(
@@ -72,9 +60,8 @@ def read_objects(
     """Read objects by kind and name. A failure does not stop the command, because no data depends on them."""
 
     def read(client: Client, kind: str, name: str) -> StoredObject:
-        root = "/apis/policy/v1" if kind == "PodDisruptionBudget" else "/api/v1"
         try:
-            return StoredObject(_get(client, root, namespace, kind, name))
+            return StoredObject(_get(client, _ROOTS.get(kind, "/api/v1"), namespace, kind, name))
         except (_UnreadableError, _NoConnectionError) as error:
             return StoredObject(error=str(error))
         except _ServerError as error:
@@ -89,42 +76,31 @@ def _has_no_cluster(error: ConfigError) -> bool:
     return isinstance(error, NoContextError) and not error.has_contexts
 
 
-def _read(client: Client, scope: str, name: str, *, has_claims: bool, secret_name: str) -> Existing:
-    namespace = scope or client.namespace
-    existing = Existing(doubt="", is_unreadable=True, namespace=namespace)
-    kind, other_kind = ("StatefulSet", "Deployment") if has_claims else ("Deployment", "StatefulSet")
-    try:
-        existing.workload = _read_workload(client, namespace, kind, name)
-    except _UnreadableError as error:
-        existing.doubt = existing.failure = str(error)
-        return existing
-    try:
-        # A StatefulSet that replaces a Deployment joins its group.
-        existing.workload = existing.workload or _read_workload(client, namespace, other_kind, name)
-        existing.is_unreadable = False
-        if has_claims and not existing.workload and (claims := _claims(client, namespace, name)):
-            existing.has_orphaned_claims = True
-            existing.storage_class = _read_storage_class(client, namespace, claims[0])
-            existing.has_default_class = _is_default_class(client, existing.storage_class)
-            existing.workload = _read_orphan(client, namespace, name, len(claims))
-            existing.has_only_claims = not existing.workload
-            existing.doubt = "" if existing.workload else f"the claim {claims[0]} exists without its StatefulSet"
-        # The user may have meant the namespace that kubectl gets.
-        if not (scope or existing.workload or existing.doubt) and _may_exist_elsewhere(client, name):
-            existing.doubt = "the command has no --namespace, and another namespace may have it"
-    except _UnreadableError as error:
-        # The workload that the manifest would replace is absent. The doubt withholds the defaults for new groups.
-        existing.doubt = str(error)
-    if has_claims and existing.workload:
+def _read(client: Client, flags: WorkloadOptions, *, reads_service: bool) -> Existing:
+    namespace, name = flags.namespace or client.namespace, flags.name
+    kinds = ("StatefulSet", "Deployment") if flags.may_have_claims else ("Deployment", "StatefulSet")
+    # A StatefulSet that replaces a Deployment joins its group.
+    workload = _read_workload(client, namespace, kinds[0], name) or _read_workload(client, namespace, kinds[1], name)
+    existing = Existing(workload, namespace=namespace, limited_resources=None, limited_anywhere=None)
+    if flags.may_have_claims and not workload and (claims := _claims(client, namespace, name)):
+        existing.orphaned_claim = claims[0]
+        existing.storage_class = _read_storage_class(client, namespace, claims[0])
+        existing.has_default_class = _is_default_class(client, existing.storage_class)
+        existing.workload = _read_orphan(client, namespace, name, len(claims))
+    if flags.may_have_claims and existing.workload:
         existing.deployment = _deployment_with_pods(client, existing, name)
-    if secret_name:
-        existing.secret = _read_data(client, namespace, "Secret", secret_name)
+    if flags.own_secret or flags.may_have_passwords:
+        existing.secret = _read_data(client, namespace, "Secret", flags.secret_name)
     for option, source_kind in (("config-secret", "Secret"), ("config-map", "ConfigMap")):
         if source := existing.workload.option(option):
             existing.config = _read_data(client, namespace, source_kind, source)
-    if existing.is_new:
+    if reads_service:
+        existing.service = _read_service(client, namespace, name)
+    if not existing.workload:
         existing.limited_resources = _read_limited_resources(client, namespace)
-        existing.limited_anywhere = None if scope else _read_limited_resources(client, "")
+        if not flags.namespace:  # The user may have meant the namespace that kubectl gets.
+            existing.may_exist_elsewhere = _may_exist_elsewhere(client, name, as_service=reads_service)
+            existing.limited_anywhere = _read_limited_resources(client, "")
     return existing
 
 
@@ -142,7 +118,8 @@ def _reading(client: Client, action: str) -> Iterator[None]:
 
 
 def _get(client: Client, root: str, namespace: str, kind: str, name: str) -> Mapping[str, Any]:
-    path = path_to(f"{root}/namespaces", namespace, f"{kind.lower()}s", name)
+    plural = "networkpolicies" if kind == "NetworkPolicy" else f"{kind.lower()}s"
+    path = path_to(f"{root}/namespaces", namespace, plural, name)
     with _reading(client, f"get {kind} {name}"):
         return none_on_status(lambda: client.get(path), 404) or {}
 
@@ -210,20 +187,18 @@ def _read_orphan(client: Client, namespace: str, name: str, claims: int) -> Stor
     return StoredWorkload({"metadata": {"name": name}, "spec": {"template": template, "replicas": replicas}})
 
 
-def _may_exist_elsewhere(client: Client, name: str) -> bool:
+def _may_exist_elsewhere(client: Client, name: str, *, as_service: bool) -> bool:
     with suppress(_UnreadableError):
         has_workload = any(name in _names(client, "/apis/apps/v1", kind, "") for kind in ("StatefulSet", "Deployment"))
-        return has_workload or bool(_claims(client, "", name))
+        has_service = as_service and name in _names(client, "/api/v1", "Service", "")
+        return has_workload or has_service or bool(_claims(client, "", name))
     return True
 
 
-def _read_service(client: Client, existing: Existing, name: str, *, has_scope: bool) -> Mapping[str, Any] | None:
-    """Return None without permission, or if the manifest may go to another namespace that has such a Service."""
+def _read_service(client: Client, namespace: str, name: str) -> Mapping[str, Any] | None:
+    """Return None without permission."""
     with suppress(_UnreadableError):
-        service = _get(client, "/api/v1", existing.namespace, "Service", name)
-        may_go_elsewhere = existing.is_new and not has_scope
-        if service or not (may_go_elsewhere and name in _names(client, "/api/v1", "Service", "")):
-            return service
+        return _get(client, "/api/v1", namespace, "Service", name)
     return None
 
 
@@ -238,6 +213,7 @@ def _read_data(client: Client, namespace: str, kind: str, name: str) -> StoredDa
     return StoredData(
         values,
         has_owner=bool(sequence(mapping(raw, "metadata"), "ownerReferences")),
+        type=string(raw, "type"),
         is_binary=any("\N{REPLACEMENT CHARACTER}" in text for text in values.values()),
     )
 

@@ -18,10 +18,7 @@ _MAX_LISTED_BINDS = 10
 def bind_notes(description: Description, workload: WorkloadOptions) -> Iterator[str]:
     """Yield the notes on the services that the workload uses, and on the members of its own group."""
     if description.binds and not workload.binds:
-        yield (
-            f"the pods start only with the services that they use: add --bind {bind_placeholders(description.binds)}, "
-            "or NAME:service/SERVICE for a Kubernetes Service"
-        )
+        yield f"the pods start only with the services that they use: add --bind {bind_placeholders(description.binds)}"
     yield from _export_notes(description, workload)
     yield from _rollout_note(description, workload)
     if (hook := description.hook_with_own_members) and not workload.plan.cluster:
@@ -63,9 +60,11 @@ def _export_notes(description: Description, workload: WorkloadOptions) -> Iterat
                     f"by default: {DOCS_URL}/{section}"
                 )
             elif (EXPORTS_TABLE, name, export) not in workload.own_settings and not workload.has_unknown_settings:
+                flag = f"--config-from-secret {EXPORTS_TABLE}.{name}.{export}={provider}-passwords/password"
+                condition = f"if {provider} is a leader group, " if service.service == provider else ""
                 yield (
-                    f"the service needs the export {export}, which a leader group from `new` does not have by default: "
-                    f"set {EXPORTS_TABLE}.{name}.{export} in a Secret, and add --secret NAME ({_BINDS_PAGE})"
+                    f"the service needs the export {export}, which a single server has, but a leader group from `new` "
+                    f"does not: {condition}add {flag} ({_BINDS_PAGE})"
                 )
 
 

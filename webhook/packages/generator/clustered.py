@@ -35,7 +35,7 @@ def check_shape(flags: WorkloadOptions, existing: Existing) -> None:
             f"{flags.name} runs without --clustered, and its pods cannot become a cluster with the data that they "
             f"have. Create the cluster with another --name, and copy the data ({_PAGE}#what-stays-your-work)"
         )
-    if flags.cluster and existing.has_orphaned_claims and (flags.has_default_replicas or not flags.storage):
+    if flags.cluster and existing.orphaned_claim and (flags.has_default_replicas or not flags.storage):
         raise CommandError(
             f"claims of {flags.name} exist without their StatefulSet. If they are from a cluster, give --replicas and "
             "--storage the values that it had. Otherwise, choose another --name"
@@ -78,7 +78,7 @@ def with_members(workload: WorkloadOptions, running: StoredWorkload) -> Workload
         workload,
         replicas=replicas,
         cluster_size=size,
-        storage=workload.storage or running.storage or DEFAULT_STORAGE,
+        storage=workload.storage or DEFAULT_STORAGE,
         variables=(Variable(name=SIZE_VARIABLE, value=str(size)), Variable(name=MEMBERS_VARIABLE, value=members)),
     )
 

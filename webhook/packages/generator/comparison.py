@@ -116,6 +116,13 @@ def _object_notes(
         yield "the manifest has another pod template, so applying it starts a rollout, which replaces each pod"
 
 
+def replaces_pods(document: Mapping[str, Any], running: StoredObject) -> bool:
+    """Return whether applying a workload of the same kind starts a rollout."""
+    printed, live = split_object(document), running.fields
+    result = {path: live[path] for path in running.left_by_apply(printed)} | printed
+    return _starts_rollout((path for path in live | result if live.get(path) != result.get(path)), live, result)
+
+
 def _starts_rollout(changed: Iterable[FieldPath], before: Fields, after: Fields) -> bool:
     """Return whether Kubernetes replaces running pods by itself after these changes of a workload."""
     has_pods = 0 not in (before.get(REPLICAS), after.get(REPLICAS))

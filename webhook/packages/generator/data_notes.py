@@ -37,30 +37,33 @@ def data_notes(description: Description, workload: WorkloadOptions, running: Sto
         yield " ".join(warning)
     if workload.leader:
         return
-    package, is_certain = description.package, workload.keeps_data(description)
+    package, is_certain = description.package, workload.keeps_data
     has_data = is_certain or (workload.plan is UNKNOWN_PLAN and description.template_with_data_in_var)
     if workload.is_in_development_mode(description):
-        yield _development_note(description, workload)
-    elif has_data and not workload.storage:
+        yield f"{development_problem(description)}: {development_cure(workload)}"
+    elif has_data and not (workload.storage or workload.declines_storage):
         evidence = "" if is_certain else f". Its {description.template_with_data_in_var} seems to put that data in var"
         is_in_var = workload.plan.data_in_var or (description.template_with_data_in_var and not description.keeps_data)
         flags = _STORAGE_WITH_VAR if is_in_var else "--storage SIZE"
-        yield (
-            escape_controls(f"{package} keeps data, which is lost when a pod is replaced: add {flags}{evidence}")
-            + f". Once this Deployment runs, that flag alone does not replace it: follow {MOVE_TO_VOLUME}"
-        )
+        step = f"to add {flags}, follow {MOVE_TO_VOLUME}" if running else f"add {flags}"
+        yield escape_controls(f"{package} keeps data, which is lost when a pod is replaced: {step}{evidence}")
     if workload.cluster:
         yield from _cluster_notes(description, workload)
     elif workload.plan.cluster and workload.plan.cluster.defect:
         return  # `clustered` names the defect.
     elif workload.replicas > 1 and (has_data or workload.storage):
-        way = _way_to_other_members(description, workload)
+        way = way_to_other_members(description, workload)
         condition = f", unless they share it through {escape_controls(way)}" if way else ""
         merge = ". Merge their data first, because only one copy stays" if running and running.replicas > 1 else ""
         yield (
             f"the {workload.replicas} pods will be separate servers, each with a part of the data{condition}. "
-            f"If clients write to them, use {_better_shape(description, workload)} ({_PAGE}#choose-a-shape){merge}"
+            f"If clients write to them, use {better_shape(description, workload)} ({_PAGE}#choose-a-shape){merge}"
         )
+
+
+def joins_group(workload: WorkloadOptions, running: StoredWorkload) -> bool:
+    """Return whether the new pods copy their data from the running ones."""
+    return workload.leader and running.is_leader_group and running.option("group") == workload.group
 
 
 def leftover_warnings(workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
@@ -70,7 +73,7 @@ def leftover_warnings(workload: WorkloadOptions, existing: Existing) -> Iterator
     name, deployment = workload.name, existing.deployment
     delete = command("kubectl -n {} delete deployment {}", existing.namespace, name)
     stays = f"the Deployment {name} stays beside this StatefulSet"
-    if workload.leader and deployment.is_leader_group and deployment.option("group") == workload.group:
+    if joins_group(workload, deployment):
         yield f"{stays}, whose pods join its group. When all of them are Ready, and not before, run: {delete}"
     else:
         yield (
@@ -80,16 +83,12 @@ def leftover_warnings(workload: WorkloadOptions, existing: Existing) -> Iterator
         )
 
 
-def _development_note(description: Description, workload: WorkloadOptions) -> str:
-    flag = config_flag(workload.plan.development_mode, value=False)
-    note = (
-        f"{description.package} runs in its development mode, which keeps all data in memory, even with --storage: to "
-        f"keep the data, add {flag}{'' if workload.storage else ' and --storage SIZE'}"
-    )
-    if capability := workload.plan.production_capability:
-        note += f". The service then starts only if you add {capability} to securityContext.capabilities.add"
-        note += " of its container"
-    return note
+def development_problem(description: Description) -> str:
+    return f"{description.package} runs in its development mode, which keeps all data in memory, even with a volume"
+
+
+def development_cure(workload: WorkloadOptions) -> str:
+    return f"to keep the data, add {config_flag(workload.plan.development_mode, value=False)}"
 
 
 def _cluster_notes(description: Description, workload: WorkloadOptions) -> Iterator[str]:
@@ -97,7 +96,7 @@ def _cluster_notes(description: Description, workload: WorkloadOptions) -> Itera
         yield f"{description.package} does not cluster itself, so each pod has other data: remove --clustered ({_PAGE})"
     elif workload.is_known_cluster:
         return
-    elif (way := _way_to_other_members(description, workload)) or description.hooks is None or workload.replicas == 1:
+    elif (way := way_to_other_members(description, workload)) or description.hooks is None or workload.replicas == 1:
         hint = f", and may do so through {escape_controls(way)}" if way else ""
         yield (
             f"the service has to find the other members by their names, which are in ${MEMBERS_VARIABLE}{hint}. Its "
@@ -107,12 +106,12 @@ def _cluster_notes(description: Description, workload: WorkloadOptions) -> Itera
         yield (
             f"the pods will be separate servers, each with a part of the data: {description.package} is not seen to "
             f"read ${MEMBERS_VARIABLE}, svc.members, or a setting that lists its members. Unless you join them in "
-            f"another way, change the package, or use --storage with {_better_shape(description, workload)} "
+            f"another way, change the package, or use --storage with {better_shape(description, workload)} "
             f"({_OWN_PACKAGE})"
         )
 
 
-def _way_to_other_members(description: Description, workload: WorkloadOptions) -> str:
+def way_to_other_members(description: Description, workload: WorkloadOptions) -> str:
     """Return the file, the setting, or the bind through which the members may find each other, or ""."""
     if workload.database:
         return ""
@@ -127,7 +126,7 @@ def _way_to_other_members(description: Description, workload: WorkloadOptions) -
     return f"the bind {binds[0]}" if binds else ""
 
 
-def _better_shape(description: Description, workload: WorkloadOptions) -> str:
+def better_shape(description: Description, workload: WorkloadOptions) -> str:
     if workload.plan.cluster:
         return "--clustered"
     if workload.plan.leader.hooks or workload.plan.leader.ready_command:

@@ -3,17 +3,16 @@
 People run `new` again for each release, in a pipe, so a note would come too late. One rule prevents harm: a second run
 changes only what the user has changed in the command, and our own fixes.
 
-| the group | gets |
+| the workload | gets |
 |---|---|
-| runs | its own passwords, configuration, hooks, format of data, size, and what `own_edits` keeps |
-| is known to be new | every default |
-| may exist | only the defaults that earlier releases print, too |
+| runs | its own kind, group, passwords, configuration, hooks, format of data, size, and what `own_edits` keeps |
+| is new | every default |
 
-A group that may exist gets a manifest only if there is no cluster to read, if the workload is known to be absent, or if
-it has no state. webhook/cli/commands/new.py refuses the other cases.
+If the cluster does not show which of the two it is, and data depends on that, `losses.check_known` stops the command.
 """
 
 import re
+from collections.abc import Mapping
 from dataclasses import replace
 
 import rtoml
@@ -23,17 +22,25 @@ from webhook.common.objects.raw import mapping, sequence, string
 from webhook.common.plans.model import Setup
 from webhook.common.runtime.errors import CommandError
 from webhook.inject.annotations.config_from_env import setting_keys
-from webhook.packages.generator.clustered import check_secrets, check_shape, shape_annotations, with_members
+from webhook.inject.annotations.kinds import GROUP
+from webhook.packages.generator.clustered import (
+    DEFAULT_STORAGE,
+    check_secrets,
+    check_shape,
+    shape_annotations,
+    with_members,
+)
 from webhook.packages.generator.existing import Existing, StoredWorkload
+from webhook.packages.generator.flags import check_stateful_set_name
 from webhook.packages.generator.headless_service import prints_headless_service
-from webhook.packages.generator.maintenance import takes_new_defaults, with_maintenance
+from webhook.packages.generator.maintenance import with_maintenance
 from webhook.packages.generator.manifest import is_printed_probe
-from webhook.packages.generator.model import FROM_VARIABLE, WorkloadOptions, bind_names, named_ports
+from webhook.packages.generator.model import FROM_VARIABLE, WorkloadOptions, bind_names, default_name, named_ports
 from webhook.packages.generator.mounts import SHARED_MEMORY_FOLDER, SHARED_MEMORY_VOLUME
 from webhook.packages.generator.passwords import with_passwords
 from webhook.packages.generator.presets import preset_variables, with_presets
 from webhook.packages.generator.resources import choose_resources
-from webhook.packages.generator.setting_paths import Settings, split_path
+from webhook.packages.generator.setting_paths import Settings, flatten, split_path
 from webhook.packages.generator.settings import check_data_format, with_settings
 from webhook.packages.generator.var_folder import keeps_var
 from webhook.packages.generator.volume_owner import keeps_files_private, prepares_volume
@@ -42,6 +49,8 @@ from webhook.packages.images.habitat.description import DEFAULT_SHUTDOWN_SECONDS
 
 _KEPT_OPTIONS = ("gateway-auth", "config-update")
 """Earlier versions have printed these. Without them, the manifest would replace the pods of a running workload."""
+
+_TYPES: Mapping[type, str] = {bool: ":boolean", int: ":number", float: ":number"}
 
 
 def with_hooks_of(setup: Setup, description: Description) -> Description:
@@ -68,6 +77,12 @@ def complete(
     """Return the package as the pods will see it, and the workload to print. Raises CommandError if it is harmful."""
     running = existing.workload
     check_shape(flags, existing)
+    flags = replace(
+        flags,
+        storage=_storage(flags, running),
+        group=_group(description, flags, running),
+        config_from_env=_config_from_env(description, flags, running),
+    )
     _check_replaceable(flags, running)
     workload = replace(flags, replicas=_replicas(flags, running), binds=_binds(description, flags, running))
     workload = _with_hooks(with_presets(with_members(workload, running), existing), running)
@@ -76,8 +91,7 @@ def complete(
     workload = with_passwords(description, with_settings(workload, existing), existing)
     check_data_format(workload, existing)
     check_secrets(workload, existing)
-    workload = _with_ready_timer(workload, existing)
-    has_own_probe = _has_own_probe(running)
+    has_own_probe = _has_own_probe(workload, running)
     workload = with_maintenance(replace(workload, has_own_probe=has_own_probe), flags, existing)
     workload = replace(
         workload,
@@ -93,10 +107,10 @@ def complete(
         shutdown_timeout=_shutdown_timeout(description, workload, existing),
         has_headless_service=prints_headless_service(description, flags, existing),
         keeps_var=keeps_var(description, workload, existing),
+        admits_only_namespace=_admits_only_namespace(workload, existing),
+        never_pulls=_never_pulls(workload, running),
     )
-    is_new = existing.is_new or flags.takes_new_defaults
-    is_prepared = prepares_volume(description, workload, existing, is_new=is_new)
-    workload = replace(workload, prepares_volume=is_prepared)
+    workload = replace(workload, prepares_volume=prepares_volume(description, workload, existing))
     return description, replace(workload, keeps_files_private=keeps_files_private(description, workload, existing))
 
 
@@ -107,11 +121,59 @@ def _check_replaceable(flags: WorkloadOptions, running: StoredWorkload) -> None:
             f"{flags.name} exists, but has no container of that name, so the manifest cannot keep its settings and "
             f"volumes. Rename its container to {flags.name}, or create another workload with --name"
         )
-    if running.kind == "StatefulSet" and not flags.has_claims:
+    if running and running.kind != "Deployment" and not flags.has_claims:
         raise CommandError(
             f"{flags.name} runs as a StatefulSet, and the manifest would add a Deployment without volumes to its "
             "Service. Add --storage with the size of its volumes, or delete the StatefulSet first"
         )
+    if flags.has_claims:
+        check_stateful_set_name(flags.name)
+
+
+def _storage(flags: WorkloadOptions, running: StoredWorkload) -> str:
+    """Give a new workload with data a volume. A running one keeps its kind, and the size of its volumes."""
+    if flags.storage or flags.declines_storage:
+        return flags.storage
+    return running.storage if running else DEFAULT_STORAGE if flags.keeps_data else ""
+
+
+def _group(description: Description, flags: WorkloadOptions, running: StoredWorkload) -> str:
+    """Keep two workloads with data apart. Those without data share a group, as the sides of a blue-green release do."""
+    if flags.group or running:
+        return flags.group or running.option("group")
+    if not (flags.leader or flags.has_claims or flags.keeps_data) or flags.name == default_name(
+        description.package.name
+    ):
+        return ""
+    return f"{flags.name}-group" if GROUP.describe_problem(flags.name) else flags.name
+
+
+def _admits_only_namespace(workload: WorkloadOptions, existing: Existing) -> bool:
+    """Never add the policy to a running workload, whose clients may be elsewhere. The first rendering asks for it."""
+    if not existing.workload:
+        return workload.plan.lacks_login
+    return workload.plan.lacks_login and bool(
+        existing.objects.get(("NetworkPolicy", workload.network_policy_name), True)
+    )
+
+
+def _never_pulls(workload: WorkloadOptions, running: StoredWorkload) -> bool:
+    """Pull no image from Docker Hub unasked. For the image that runs already, that would only start a rollout."""
+    is_same_image = running.container.get("image") == workload.image
+    return workload.has_default_image and (not is_same_image or running.container.get("imagePullPolicy") == "Never")
+
+
+def _config_from_env(description: Description, flags: WorkloadOptions, running: StoredWorkload) -> str:
+    """Merge the flags into the entries of the running workload. A setting gets the type of its default."""
+    if not flags.secret_settings:
+        return ""
+    defaults, current = flatten(description.config or {}), running.option("config-from-env")
+    entries = {entry.partition("=")[0]: entry for entry in current.replace(",", " ").split()}
+    added = {
+        setting.path: f"{setting.path}={setting.variable}{_TYPES.get(type(defaults.get(split_path(setting.path))), '')}"
+        for setting in flags.secret_settings
+    }
+    return current if added.items() <= entries.items() else ", ".join((entries | added).values())
 
 
 def _replicas(flags: WorkloadOptions, running: StoredWorkload) -> int:
@@ -133,25 +195,20 @@ def _binds(description: Description, flags: WorkloadOptions, running: StoredWork
 
 
 def _env_settings(description: Description, workload: WorkloadOptions, running: StoredWorkload) -> Settings:
-    """Return the settings that the running workload takes from variables. A port has the number that it declares."""
+    """Return the settings that come from variables. A port has the number that the running workload declares."""
     declared = {port.get("name"): port.get("containerPort") for port in sequence(running.container, "ports")}
     names = {port.number: port.name for port in reversed(named_ports(description, workload))}
     ports = {port.setting: declared.get(names.get(port.number)) for port in description.ports}
-    return {split_path(key): ports.get(key) or FROM_VARIABLE for key in setting_keys(running.option("config-from-env"))}
+    keys = setting_keys(workload.config_from_env or running.option("config-from-env"))
+    return {split_path(key): ports.get(key) or FROM_VARIABLE for key in keys}
 
 
-def _with_ready_timer(workload: WorkloadOptions, existing: Existing) -> WorkloadOptions:
-    """Give the plan's readiness command its timer, unless that would be the only change to a command that may run."""
-    probe = mapping(existing.workload.container, "readinessProbe")
-    command = sequence(mapping(probe, "exec"), "command")[-1:]
-    is_changed = command != [workload.setup.ready_command]
-    has_timer = is_changed if existing.workload else takes_new_defaults(workload, existing)
-    return replace(workload, has_ready_timer=has_timer)
-
-
-def _has_own_probe(running: StoredWorkload) -> bool:
+def _has_own_probe(workload: WorkloadOptions, running: StoredWorkload) -> bool:
     """Return whether the readiness probe has a form that `new` never prints, or was added by a patch."""
     probe, applied = mapping(running.container, "readinessProbe"), running.last_applied
+    is_retimed = is_printed_probe(mapping(applied.container, "readinessProbe"))
+    if is_retimed and workload.setup.ready_command and applied.ready_command == running.ready_command:
+        return False  # The plan's command gets our fixes, and `own_edits` keeps the timing.
     return bool(probe) and (
         not is_printed_probe(probe) or (bool(applied) and "readinessProbe" not in applied.container)
     )
@@ -163,9 +220,8 @@ def _with_hooks(workload: WorkloadOptions, running: StoredWorkload) -> WorkloadO
     if hooks and workload.database and workload.database.leader.hooks and not workload.setup.hooks:
         raise CommandError(
             f"{workload.name} runs the hooks in {HOOKS_FOLDER}, whose data the package's hooks may not start with. "
-            "Use --topology leader without --package-hooks, or create another group with --name and --group"
+            "Use --topology leader without --package-hooks, or create another group with --name"
         )
-    # Without a running workload, our hooks are the default. If claims may exist, a note names --package-hooks.
     if running and not hooks:
         return replace(workload, package_hooks=True)
     is_ours = re.fullmatch(rf"{workload.name}-hooks(-[0-9a-f]{{10}})?", string(mapping(hooks, "configMap"), "name"))

@@ -161,6 +161,12 @@ class StoredWorkload(StoredObject):
         """The container that `new` has printed, which has the name of the workload."""
         return _named(mapping(self.template, "spec"), "containers", string(mapping(self.raw, "metadata"), "name"))
 
+    @property
+    def ready_command(self) -> str:
+        """The last word of the readiness probe's command, which is the script of a shell."""
+        probe = mapping(self.container, "readinessProbe")
+        return str(next(reversed(sequence(mapping(probe, "exec"), "command")), ""))
+
     def option(self, name: str) -> str:
         """Return an annotation of the pod template, by its name without our prefix."""
         return string(annotations_of(self.template), PREFIX + name)
@@ -204,29 +210,27 @@ class StoredData:
     """Whether another object manages it, such as an ExternalSecret or a SealedSecret."""
     is_binary: bool = False
     """Whether a value is not UTF-8, so that `values` has only an approximation of it."""
+    type: str = ""
+    """The type of a Secret that exists."""
     error: str = ""
     """Why it cannot be read."""
 
 
 @dataclass(slots=True)
 class Existing:
-    """What exists of a workload. The defaults describe a run without a cluster, in which nothing is known."""
+    """What exists of a workload. The defaults describe an empty namespace."""
 
     workload: StoredWorkload = field(default_factory=StoredWorkload)
     deployment: StoredWorkload = field(default_factory=StoredWorkload)
     """The Deployment of that name, if it has pods. It is `workload`, unless a StatefulSet exists, too."""
-    is_unreadable: bool = False
-    """Whether there is a cluster, but the workload could not be read."""
-    doubt: str = "no cluster was read"
-    """Why the group may exist although `workload` is empty."""
     failure: str = ""
     """Why a configured cluster was not read: it was not reached, or it has denied access to the workload."""
     namespace: str = ""
-    """The namespace that was read."""
-    has_orphaned_claims: bool = False
-    """Whether claims exist whose StatefulSet was deleted."""
-    has_only_claims: bool = False
-    """Whether it is certain that the pods were deleted with that StatefulSet."""
+    """The namespace that was read, or "" if none was."""
+    may_exist_elsewhere: bool = False
+    """Whether the command has no --namespace, and another namespace may have a workload or a Service of this name."""
+    orphaned_claim: str = ""
+    """A claim whose StatefulSet was deleted."""
     storage_class: str | None = None
     """The class of those claims."""
     has_default_class: bool | None = True
@@ -235,16 +239,16 @@ class Existing:
     """The Secret for the passwords."""
     config: StoredData = field(default_factory=StoredData)
     """The Secret or the ConfigMap from which the workload reads user.toml."""
-    service: Mapping[str, Any] | None = None
+    service: Mapping[str, Any] | None = field(default_factory=dict)
     """The Service with the name of the workload. It is {} if it does not exist, and None if that is not known."""
-    limited_resources: frozenset[str] | None = None
+    limited_resources: frozenset[str] | None = frozenset()
     """The resources that a LimitRange of `namespace` sets or limits for a new workload, or None if that is unknown."""
-    limited_anywhere: frozenset[str] | None = None
+    limited_anywhere: frozenset[str] | None = frozenset()
     """The same for all namespaces, if the command has no --namespace."""
     objects: Mapping[tuple[str, str], StoredObject] = field(default_factory=dict)
     """The other objects of the manifest, by kind and name. `generate` reads them when it knows their names."""
 
     @property
-    def is_new(self) -> bool:
-        """Whether it is certain that neither the workload nor one of its claims exists."""
-        return not (self.workload or self.doubt)
+    def has_only_claims(self) -> bool:
+        """Whether the pods were deleted with their StatefulSet, so that nothing shows how they have stored data."""
+        return bool(self.orphaned_claim) and not self.workload

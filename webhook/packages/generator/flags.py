@@ -5,10 +5,11 @@ from typing import Any
 
 import rtoml
 
-from webhook.common.plans.model import Cluster
+from webhook.common.plans.model import UNKNOWN_PLAN, Cluster, Plan
 from webhook.common.text import list_names, quote_value
-from webhook.inject.annotations.kinds import CONFIG
+from webhook.inject.annotations.kinds import CONFIG, OBJECT, SETTING_FROM_ENV
 from webhook.packages.generator.model import (
+    SecretSetting,
     WorkloadOptions,
     bind_names,
     bind_placeholders,
@@ -21,7 +22,10 @@ from webhook.packages.images.naming import image_name, is_complete_image, valida
 MAJORITY_REPLICAS = 3
 """The default size of a leader group or a cluster. A group of three keeps its majority when one member fails."""
 
+NO_STORAGE = "none"
+
 _MAX_CLUSTER_SIZE = 1000
+_SECRET_SETTING = re.compile(r"([^=]+)=([^/]+)/([\w.-]{1,253})", re.ASCII)
 
 _SERVICE_NAME = re.compile(r"[a-z](?:[-a-z0-9]{0,61}[a-z0-9])?")
 _SIZE = re.compile(r"(?=[0-9.]*[1-9])[0-9]+(?:\.[0-9]+)?(?:[KMGTPE]i|[kMGTPE])")
@@ -56,10 +60,9 @@ def check_image(text: str) -> str:
 
 
 def check_size(text: str) -> str:
-    if not _SIZE.fullmatch(text):
-        raise ValueError(
-            f"{quote_value(text)} is not the size of a volume; allowed: a number with a unit, such as 10Gi"
-        )
+    if text != NO_STORAGE and not _SIZE.fullmatch(text):
+        allowed = f"a number with a unit, such as 10Gi, or {NO_STORAGE}"
+        raise ValueError(f"{quote_value(text)} is not the size of a volume; allowed: {allowed}")
     return text
 
 
@@ -73,6 +76,31 @@ def parse_config(lines: tuple[str, ...]) -> str:
     return text
 
 
+def parse_secret_settings(texts: tuple[str, ...]) -> tuple[SecretSetting, ...]:
+    """Parse all --config-from-secret values. No error quotes one, which could be a password by mistake."""
+    settings: dict[str, SecretSetting] = {}
+    for text in texts:
+        setting = SecretSetting(*match.groups()) if (match := _SECRET_SETTING.fullmatch(text)) else None
+        if not setting or OBJECT.describe_problem(setting.secret) or SETTING_FROM_ENV.describe_problem(_entry(setting)):
+            raise ValueError("expected SETTING=SECRET/KEY, such as database.password=orders/password")
+        if other := settings.get(setting.variable):
+            raise ValueError(f"{other.path} and {setting.path} would share the variable {setting.variable}; remove one")
+        settings[setting.variable] = setting
+    return tuple(settings.values())
+
+
+def _entry(setting: SecretSetting) -> str:
+    return f"{setting.path}={setting.variable}"
+
+
+def check_stateful_set_name(name: str) -> None:
+    if len(name) > _MAX_STATEFUL_SET_NAME_LENGTH:
+        raise FlagError(
+            f"{quote_value(name)} is too long for a StatefulSet; allowed: at most {_MAX_STATEFUL_SET_NAME_LENGTH} "
+            "characters. Choose another --name."
+        )
+
+
 def workload_options(
     description: Description,
     *,
@@ -83,11 +111,14 @@ def workload_options(
     clustered: bool,
     replicas: int | None,
     recommended: bool | None,
+    storage: str,
+    plan: Plan,
     **other_flags: Any,
 ) -> WorkloadOptions:
     """Validate the flags against the package, and fill in their defaults. Raises FlagError."""
     leader = topology == "leader"
-    has_claims = clustered or other_flags["storage"]
+    if clustered and storage == NO_STORAGE:
+        raise FlagError("the members of a cluster need their volumes. Remove --storage none or --clustered.")
     if clustered and leader:
         raise FlagError(
             "a service that clusters itself elects its own leader. Remove --topology leader or --clustered."
@@ -96,26 +127,31 @@ def workload_options(
         raise FlagError(
             f"--clustered lists each member in a variable; allowed: at most {_MAX_CLUSTER_SIZE} --replicas."
         )
-    if other_flags["var_flag"] and not has_claims:
-        raise FlagError("--keep-var needs a volume. Add --storage SIZE.")
     name = name or default_name(description.package.name)
     try:
         check_name(leader_service_name(name) if leader else name)
     except ValueError as error:
         raise FlagError(f"{error}. Choose another --name.") from None
-    if has_claims and len(name) > _MAX_STATEFUL_SET_NAME_LENGTH:
-        raise FlagError(
-            f"{quote_value(name)} is too long for a StatefulSet; allowed: at most {_MAX_STATEFUL_SET_NAME_LENGTH} "
-            "characters. Choose another --name."
-        )
     _check_binds(description, other_flags["binds"])
-    count = (MAJORITY_REPLICAS if leader or clustered else 1) if replicas is None else replicas
-    image = _resolve_image(description, image, repository)
-    cluster = (other_flags["plan"].cluster or Cluster()) if clustered else None
-    other_flags |= {"is_recommended": bool(recommended), "declines_recommended": recommended is False}
-    return WorkloadOptions(
-        name, image, count, has_default_replicas=replicas is None, leader=leader, cluster=cluster, **other_flags
+    flags = WorkloadOptions(
+        name,
+        _resolve_image(description, image, repository),
+        (MAJORITY_REPLICAS if leader or clustered else 1) if replicas is None else replicas,
+        has_default_image=not (image or repository),
+        has_default_replicas=replicas is None,
+        leader=leader,
+        cluster=(plan.cluster or Cluster()) if clustered else None,
+        storage="" if storage == NO_STORAGE else storage,
+        declines_storage=storage == NO_STORAGE,
+        keeps_data=description.keeps_data if plan is UNKNOWN_PLAN else plan.has_data,
+        plan=plan,
+        is_recommended=bool(recommended),
+        declines_recommended=recommended is False,
+        **other_flags,
     )
+    if flags.var_flag and not flags.may_have_claims:
+        raise FlagError("--keep-var needs a volume. Add --storage SIZE.")
+    return flags
 
 
 def _check_binds(description: Description, binds: tuple[str, ...]) -> None:

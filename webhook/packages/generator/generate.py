@@ -8,6 +8,7 @@ from webhook.common.manifests.nodes import read_stream, value_of
 from webhook.packages.generator.comparison import change_notes
 from webhook.packages.generator.defaults import complete
 from webhook.packages.generator.existing import Existing, StoredObject
+from webhook.packages.generator.losses import check_manifest
 from webhook.packages.generator.manifest import render_manifest
 from webhook.packages.generator.model import WorkloadOptions
 from webhook.packages.generator.object_edits import keep_object_edits
@@ -35,18 +36,21 @@ class Manifest:
 
 def generate(description: Description, flags: WorkloadOptions, existing: Existing, read: ReadObjects) -> Manifest:
     """Return the manifest. Raises CommandError if it would harm the running workload."""
-    if existing.namespace and not existing.is_unreadable:
+    if existing.namespace:
         _, *others = _render(description, flags, existing).documents
         existing = replace(existing, objects=read([(other["kind"], other["metadata"]["name"]) for other in others]))
     if existing.namespace and not flags.namespace:
         portable = replace(existing, limited_resources=existing.limited_anywhere)
-        if _depends_on(portable, description, flags):
+        needs_requests = flags.database and existing.limited_resources != existing.limited_anywhere
+        if needs_requests or _depends_on(portable, description, flags):
             # kubectl then refuses to apply the manifest to another namespace, where other things may run.
             flags = replace(flags, namespace=existing.namespace)
         else:
             existing = portable
     manifest = _render(description, flags, existing)
-    changes = change_notes(manifest.documents, manifest.workload, existing)
+    documents = manifest.documents
+    check_manifest(manifest.description, manifest.workload, existing, documents[0])
+    changes = change_notes(documents, manifest.workload, existing)
     return replace(manifest, edit_notes=[*changes, *manifest.edit_notes])
 
 
@@ -59,13 +63,7 @@ def _render(description: Description, flags: WorkloadOptions, existing: Existing
 
 def _depends_on(existing: Existing, description: Description, flags: WorkloadOptions) -> bool:
     """Return whether the manifest is right only for the namespace that was read."""
-    if flags.has_state and not existing.is_new:
-        return True
-    manifest = _render(description, flags, existing)
-    # A new workload, its Service, and LimitRanges were looked up in all namespaces, so the presets suit any of them.
-    elsewhere = Existing(service=existing.service)
-    if existing.is_new and manifest.workload.is_recommended:
-        elsewhere = replace(elsewhere, doubt="", limited_resources=existing.limited_resources)
-    flags = replace(flags, takes_new_defaults=manifest.workload.takes_new_defaults)
-    # A generated password differs, too, and is right only where no Secret has one.
-    return manifest.text != render_manifest(*complete(description, flags, elsewhere))
+    if flags.has_state:
+        is_in_use = existing.workload or existing.orphaned_claim or existing.secret.type or existing.service != {}
+        return bool(is_in_use) or existing.may_exist_elsewhere
+    return _render(description, flags, existing).text != _render(description, flags, Existing()).text

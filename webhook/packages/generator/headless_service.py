@@ -21,11 +21,11 @@ _AWAIT_PORT = """To keep them from a pod that does not listen yet, add --ready-c
 
 
 def needs_headless_service(description: Description, workload: WorkloadOptions) -> bool:
-    return bool(workload.storage) and not (workload.cluster or description.ports)
+    return workload.may_have_claims and not (workload.cluster or description.ports)
 
 
 def prints_headless_service(description: Description, flags: WorkloadOptions, existing: Existing) -> bool:
-    if not needs_headless_service(description, flags):
+    if not (flags.storage and needs_headless_service(description, flags)):
         return False
     if (service := existing.service) is None:
         return flags.is_recommended
@@ -47,11 +47,11 @@ def missing_port_notes(description: Description, workload: WorkloadOptions, exis
         yield note if workload.ready_command or workload.has_own_probe or workload.leader else f"{note}. {_AWAIT_PORT}"
         if not existing.service:
             yield f"if you apply your own Service {name} after this one, it stays headless: add --no-recommended"
-    elif existing.service:
+    elif existing.service and workload.storage:
         yield f"{cause}, so the manifest has no Service: keep your Service {name}, which gives the pods their DNS names"
         if _is_headless_by_mistake(StoredObject(existing.service)):
             yield service_address_note(name, workload, is_headless=True)
-    elif needs_headless_service(description, workload):
+    elif workload.storage and needs_headless_service(description, workload):
         flag = "remove --no-recommended" if workload.declines_recommended else "add --recommended"
         yield (
             f"{cause}, so the manifest has no Service, and the names of its pods do not resolve. Unless you have your "

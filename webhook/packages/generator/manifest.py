@@ -9,37 +9,32 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from webhook.common.manifests.scalars import render_scalar
-from webhook.common.manifests.substitution import DISABLED, MARKER, count_variables
+from webhook.common.manifests.substitution import count_variables
 from webhook.common.manifests.write import entry_lines, flow_entry, item_lines
-from webhook.common.names.keys import SERVICE_USER, USER_TOML
+from webhook.common.names.keys import SERVICE_USER
 from webhook.common.objects.raw import mapping, sequence
 from webhook.common.plans.model import Variable
 from webhook.inject import lifecycle
 from webhook.inject.annotations.variables import escape_references
 from webhook.inject.startup import PROBE_TIMEOUT_SECONDS
 from webhook.packages.generator.data_notes import data_warning
-from webhook.packages.generator.headless_service import GENERATED
 from webhook.packages.generator.model import (
     NamedPort,
     WorkloadOptions,
-    followers_service_name,
-    leader_service_name,
     member_ports,
     named_ports,
 )
-from webhook.packages.generator.mounts import config_map_key, mount_lines
+from webhook.packages.generator.mounts import mount_lines
+from webhook.packages.generator.other_objects import FLUX_MARKER, metadata_lines, other_objects, port_entry
 from webhook.packages.generator.pod_annotations import MAX_COMMENT_WIDTH, annotation_lines
 from webhook.packages.generator.resources import plan_requests
 from webhook.packages.generator.settings import LAST_CONFIG_FLAGS
-from webhook.packages.hooks import hook_files
 from webhook.packages.images.building.system import HAB_ID
 from webhook.packages.images.habitat.description import Description
-from webhook.packages.images.naming import default_repository
 
 _ANNOTATIONS_INDENT = 8
 _COMMAND_INDENT = 16
 _MIN_UNPRIVILEGED_PORT = 1024
-_FLUX_MARKER = f"    {MARKER}: {DISABLED}  # Flux would replace the variables of shell scripts"
 _PROBE_SHELL = ["/bin/sh", "-c"]
 _PROBE_TIMING = {"periodSeconds": 1, "timeoutSeconds": PROBE_TIMEOUT_SECONDS, "failureThreshold": 2}
 
@@ -51,26 +46,7 @@ def render_manifest(description: Description, workload: WorkloadOptions) -> str:
     """Return a workload with the objects that it needs: a Secret, Services, and a disruption budget."""
     ports = named_ports(description, workload)
     all_ports = [*ports, *member_ports(workload, ports)]
-    parts = [_workload_lines(description, workload, all_ports)]
-    if workload.secret_values:
-        parts.append(_secret(workload))
-    if ports:
-        parts.append(_service(workload, ports, workload.name))
-        if workload.leader:
-            parts.append(_service(workload, ports, leader_service_name(workload.name), role="leader"))
-            parts.append(_service(workload, ports, followers_service_name(workload.name), role="follower"))
-    if workload.has_headless_service:
-        parts.append(_headless_service(workload))
-    if workload.cluster:
-        parts.append(_members_service(workload, all_ports))
-    if workload.needs_majority:
-        parts.append(_disruption_budget(workload))
-    if workload.setup.files:
-        comment = "The package's own hooks, or its service, read these files."
-        parts.append(_config_map(workload, workload.cluster_files_name, comment, workload.setup.files))
-    if workload.setup.hooks and not workload.own_hooks_volume:
-        comment = "These files replace the hooks and the configuration of the package. The name changes with them."
-        parts.append(_config_map(workload, workload.hooks_name, comment, hook_files(workload.setup.hooks)))
+    parts = [_workload_lines(description, workload, all_ports), *other_objects(workload, ports, all_ports)]
     return "---\n".join("\n".join(part) + "\n" for part in parts)
 
 
@@ -81,13 +57,13 @@ def _workload_lines(description: Description, workload: WorkloadOptions, ports: 
     yield "# The image must contain Habitat. The webhook configures its Supervisor, ports, probes, and volumes."
     for sentence in data_warning(description, workload):
         yield from (f"# {line}" for line in textwrap.wrap(sentence, MAX_COMMENT_WIDTH))
-    if description.keeps_data and workload.keeps_data(description) and not workload.storage:
+    if description.keeps_data and workload.keeps_data and not workload.storage:
         yield "# The pods have no volumes, so their data is lost when all of them stop. --storage SIZE adds volumes."
     if description.hooks is None:
         yield "# Builder did not send the package itself, so its hooks and its use of data are not known."
     yield "apiVersion: apps/v1"
     yield f"kind: {'StatefulSet' if workload.storage else 'Deployment'}"
-    yield from _metadata(workload, name)
+    yield from metadata_lines(workload, name)
     yield from _workload_annotations(workload)
     yield "spec:"
     yield f"  replicas: {workload.replicas}"
@@ -112,15 +88,13 @@ def _workload_lines(description: Description, workload: WorkloadOptions, ports: 
         yield from _start_delay(description, workload, workload.cluster.start_delay)
     yield "      containers:"
     yield f"        - name: {name}"
-    if workload.image == f"{default_repository(package)}:{release.tag}":
-        yield "          # The nodes need this image. To pull it from your registry, write the registry before it."
-    yield f"          image: {render_scalar(workload.image)}"
+    yield from _image(workload)
     yield from _container_ports(ports)
     yield from _resources(description, workload)
     yield from _variables(workload)
     if workload.ready_command:
         yield from _readiness_probe(workload.ready_command)
-    yield from _container_security(workload)
+    yield from _container_security(workload, _capability(description, workload))
     yield from mount_lines(description, workload)
     if workload.storage:
         yield "  volumeClaimTemplates:"
@@ -144,7 +118,7 @@ def _workload_annotations(workload: WorkloadOptions) -> Iterator[str]:
     if workload.kept_settings or has_our_variables:
         yield "  annotations:"
     if has_our_variables:
-        yield _FLUX_MARKER
+        yield FLUX_MARKER
     if workload.kept_settings:
         yield "    # Tells the next run of `new` which settings came from --config."
         yield from entry_lines(LAST_CONFIG_FLAGS, workload.config_flags, 4)
@@ -157,11 +131,17 @@ def _grace_period(workload: WorkloadOptions) -> Iterator[str]:
         yield f"      terminationGracePeriodSeconds: {seconds}  # includes the package's time to stop"
 
 
+def _image(workload: WorkloadOptions) -> Iterator[str]:
+    yield f"          image: {render_scalar(workload.image)}"
+    if workload.never_pulls:
+        yield "          imagePullPolicy: Never  # remove this if you write your registry before the image"
+
+
 def _volume_cleaner(workload: WorkloadOptions) -> Iterator[str]:
     yield "      initContainers:"
     yield "        # The service initializes only an empty folder. This keeps a lost+found that has recovered files."
     yield "        - name: remove-lost-found"
-    yield f"          image: {render_scalar(workload.image)}"
+    yield from _image(workload)
     yield '          command: [/bin/sh, -c, "rmdir /data/lost+found || true"]'
     yield "          volumeMounts:"
     yield "            - {name: data, mountPath: /data}"
@@ -172,7 +152,7 @@ def _start_delay(description: Description, workload: WorkloadOptions, seconds: i
     yield "      initContainers:"
     yield "        # The service can hang at its start while DNS still gives the other members its old address."
     yield "        - name: wait-for-dns"
-    yield f"          image: {render_scalar(workload.image)}"
+    yield from _image(workload)
     yield f'          command: [/bin/sh, -c, "sleep {seconds}"]'
     yield from _resources(description, workload)
     yield from _container_security(workload)
@@ -188,27 +168,40 @@ def _resources(description: Description, workload: WorkloadOptions) -> Iterator[
         yield f"          #   {flow_entry('requests', requests)}"
 
 
-def _container_security(workload: WorkloadOptions) -> Iterator[str]:
+def _capability(description: Description, workload: WorkloadOptions) -> str:
+    return "" if workload.is_in_development_mode(description) else workload.plan.production_capability
+
+
+def _container_security(workload: WorkloadOptions, capability: str = "") -> Iterator[str]:
     if workload.restricted:
         yield "          securityContext:"
         yield "            allowPrivilegeEscalation: false"
         yield "            capabilities: {drop: [ALL]}"
+    elif capability:
+        yield "          securityContext:"
+        yield f"            capabilities: {{add: [{capability}]}}  # the service does not start without it"
 
 
 def _variables(workload: WorkloadOptions) -> Iterator[str]:
     passwords = [password for password in workload.passwords if password.variable]
-    if passwords or workload.variables:
+    if passwords or workload.variables or workload.secret_settings:
         yield "          env:"
     for variable in workload.variables:
         yield f"            - name: {variable.name}" + (f"  # {variable.reason}" if variable.reason else "")
         yield f"              {_variable_value(variable)}"
     for password in passwords:
-        yield f"            - name: {password.variable}"
-        yield "              valueFrom:"
         reference: dict[str, object] = {"name": workload.passwords[password], "key": password.key}
         if password.settings and (workload.own_secret or reference["name"] != workload.generated_secret_name):
             reference["optional"] = True  # The service itself needs only user.toml.
-        yield f"                {flow_entry('secretKeyRef', reference)}"
+        yield from _secret_variable(password.variable, reference)
+    for setting in workload.secret_settings:
+        yield from _secret_variable(setting.variable, {"name": setting.secret, "key": setting.key})
+
+
+def _secret_variable(name: str, reference: Mapping[str, object]) -> Iterator[str]:
+    yield f"            - name: {name}"
+    yield "              valueFrom:"
+    yield f"                {flow_entry('secretKeyRef', reference)}"
 
 
 def _variable_value(variable: Variable) -> str:
@@ -218,30 +211,6 @@ def _variable_value(variable: Variable) -> str:
     if variable.resource:
         return flow_entry("valueFrom", {"resourceFieldRef": {"resource": variable.resource, "divisor": "1"}})
     return f"value: {render_scalar(variable.value)}"
-
-
-def _secret(workload: WorkloadOptions) -> Iterator[str]:
-    if workload.plan.cluster:
-        yield "# Keep this Secret out of Git. The service stores these values at its first start, so do not edit them."
-    elif USER_TOML in workload.secret_values:
-        yield "# Keep this Secret out of Git. user.toml is for the service, and the other keys are for clients."
-    else:
-        yield "# Keep this Secret out of Git. If you change a password here, the service follows."
-    yield "apiVersion: v1"
-    yield "kind: Secret"
-    yield from _metadata(workload, workload.secret_name)
-    yield from entry_lines("stringData", dict(workload.secret_values), 0)
-
-
-def _config_map(workload: WorkloadOptions, name: str, comment: str, files: Mapping[str, str]) -> Iterator[str]:
-    yield f"# {comment}"
-    yield "apiVersion: v1"
-    yield "kind: ConfigMap"
-    yield from _metadata(workload, name)
-    yield f"  labels: {{app: {render_scalar(workload.name)}}}"
-    yield "  annotations:"
-    yield _FLUX_MARKER
-    yield from entry_lines("data", {config_map_key(path): text for path, text in files.items()}, 0)
 
 
 def _pod_security(description: Description, workload: WorkloadOptions, ports: Sequence[NamedPort]) -> Iterator[str]:
@@ -272,15 +241,10 @@ def _container_ports(ports: Sequence[NamedPort]) -> Iterator[str]:
     yield "          ports:" if any(not port.is_disabled for port in ports) else "          # ports:"
     for port in ports:
         # A disabled port is commented out, because a pod is not Ready until its declared ports are open.
-        entry = f"- {_port_entry(port, 'containerPort')}"
+        entry = f"- {port_entry(port, 'containerPort')}"
         yield (
             f"            # {entry}  # turned off in the configuration" if port.is_disabled else f"            {entry}"
         )
-
-
-def _port_entry(port: NamedPort, field: str) -> str:
-    protocol = "" if port.protocol == "TCP" else f", protocol: {port.protocol}"
-    return f"{{name: {render_scalar(port.name, flow=True)}, {field}: {port.number}{protocol}}}"
 
 
 def _rollout_settings(workload: WorkloadOptions) -> Iterator[str]:
@@ -335,68 +299,3 @@ def is_printed_probe(probe: Mapping[str, Any]) -> bool:
     """Return whether a readiness probe is the one that a manifest has for some shell command."""
     has_timing = all(probe.get(name) == value for name, value in _PROBE_TIMING.items())
     return has_timing and sequence(mapping(probe, "exec"), "command")[:-1] == _PROBE_SHELL
-
-
-def _disruption_budget(workload: WorkloadOptions) -> Iterator[str]:
-    name = render_scalar(workload.name)
-    yield "# A drain evicts one pod at a time."
-    yield "apiVersion: policy/v1"
-    yield "kind: PodDisruptionBudget"
-    yield from _metadata(workload, name)
-    yield "spec:"
-    yield "  maxUnavailable: 1"
-    if workload.evicts_unready:
-        yield "  unhealthyPodEvictionPolicy: AlwaysAllow  # a broken pod does not block a drain"
-    yield "  selector:"
-    yield f"    matchLabels: {{app: {name}}}"
-
-
-def _service(workload: WorkloadOptions, ports: Sequence[NamedPort], name: str, *, role: str = "") -> Iterator[str]:
-    selector = f"app: {render_scalar(workload.name)}"
-    if role:
-        selector += f', habitat.sh/{role}: "true"'
-    if role == "follower":
-        yield "# Reaches the Ready members that do not lead, for example for reads."
-    elif role == "leader":
-        yield "# Reaches only the leader, for example for writes. The controller keeps the label on the pod that leads."
-    elif workload.leader:
-        yield "# Reaches all members."
-    yield "apiVersion: v1"
-    yield "kind: Service"
-    yield from _metadata(workload, render_scalar(name))
-    yield "spec:"
-    yield f"  selector: {{{selector}}}"
-    yield "  ports:"
-    yield from (f"    - {_port_entry(port, 'port')}" for port in ports)
-
-
-def _headless_service(workload: WorkloadOptions) -> Iterator[str]:
-    yield "# Gives each Ready pod a name in DNS, and lets clients reach these pods on any port."
-    yield "apiVersion: v1"
-    yield "kind: Service"
-    yield from _metadata(workload, render_scalar(workload.governing_service_name))
-    yield f'  annotations: {{{GENERATED}: "true"}}'
-    yield "spec:"
-    yield "  clusterIP: None"
-    yield f"  selector: {{app: {render_scalar(workload.name)}}}"
-
-
-def _members_service(workload: WorkloadOptions, ports: Sequence[NamedPort]) -> Iterator[str]:
-    yield "# Gives each pod a name in DNS. It is not for clients."
-    yield "apiVersion: v1"
-    yield "kind: Service"
-    yield from _metadata(workload, workload.governing_service_name)
-    yield "spec:"
-    yield "  clusterIP: None"
-    yield "  publishNotReadyAddresses: true  # the members have to find each other before they can be Ready"
-    yield f"  selector: {{app: {render_scalar(workload.name)}}}"
-    if ports:
-        yield "  ports:"
-    yield from (f"    - {_port_entry(port, 'port')}" for port in ports)
-
-
-def _metadata(workload: WorkloadOptions, name: str) -> Iterator[str]:
-    yield "metadata:"
-    yield f"  name: {name}"
-    if workload.namespace:
-        yield f"  namespace: {render_scalar(workload.namespace)}"

@@ -5,12 +5,11 @@ import json
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, NamedTuple
 
 from webhook.common.commands import Quoted, command
 from webhook.common.names.keys import CHECKS_REPLICATION
 from webhook.common.plans.model import UNKNOWN_PLAN, Cluster, DurableFormat, Password, Plan, Setting, Setup, Variable
-from webhook.inject.startup import PROBE_TIMEOUT_SECONDS
 from webhook.packages.generator.setting_paths import SettingPath, Settings, flatten, nest, parse_settings, split_path
 from webhook.packages.hooks import hook_files
 from webhook.packages.images.habitat.description import Description
@@ -28,6 +27,18 @@ _MAIN_PORT_NAMES = ("port", "http", "http-port", "http_port")
 _TLS_WORDS = frozenset({"https", "ssl", "tls"})
 
 
+class SecretSetting(NamedTuple):
+    """A setting that --config-from-secret takes from one key of a Secret."""
+
+    path: str
+    secret: str
+    key: str
+
+    @property
+    def variable(self) -> str:
+        return "SETTING_" + re.sub("[.-]", "_", self.path).upper()
+
+
 @dataclass(frozen=True, slots=True)
 class WorkloadOptions:
     """The workload that the user's flags describe. `defaults.complete` sets the fields from `config` on."""
@@ -35,6 +46,8 @@ class WorkloadOptions:
     name: str
     image: str
     replicas: int
+    has_default_image: bool = False
+    """Whether the command has no --image, so that the name would lead to Docker Hub."""
     has_default_replicas: bool = False
     """Whether the command has no --replicas."""
     namespace: str = ""
@@ -51,19 +64,22 @@ class WorkloadOptions:
     binds: tuple[str, ...] = ()
     config_flags: str = ""
     """The TOML from all --config flags."""
+    secret_settings: tuple[SecretSetting, ...] = ()
     own_secret: str = ""
     """The Secret that the user provides, or "" to generate passwords."""
     package_hooks: bool = False
     """Whether the package keeps its hooks, even if we have others for it."""
     storage: str = ""
     """The size of each pod's volume, or "" for a Deployment without volumes."""
+    declines_storage: bool = False
+    """Whether the command has `--storage none`."""
+    keeps_data: bool = False
+    """Whether the service needs a volume. For a known plan, `status` has the same answer."""
     var_flag: bool | None = None
     """True for --keep-var, False for --no-keep-var, and None if the command has neither."""
     ready_command: str = ""
     source: str = ""
     """The path of a local build, quoted for a shell, or "" if the package was given by its identifier."""
-    restart_delay_obstacle: str = ""
-    """Why the image's Supervisor may not support `habitat.sh/restart-delay`, or "" if it does."""
     plan: Plan = UNKNOWN_PLAN
     is_recommended: bool = False
     """Whether the workload gets the plan's presets for new workloads. Before `complete`, this is --recommended."""
@@ -77,7 +93,9 @@ class WorkloadOptions:
     kept_settings: tuple[SettingPath, ...] = ()
     """The settings in which `config` follows the running workload instead of the command."""
     env_settings: Settings = field(default_factory=dict)
-    """The settings in habitat.sh/config-from-env of the running workload, which `own_edits` keeps."""
+    """The settings in habitat.sh/config-from-env of the running workload, and those of `secret_settings`."""
+    config_from_env: str = ""
+    """The value of that annotation, if a flag adds to it. Otherwise, `own_edits` keeps it."""
     config_secret: str = ""
     config_map: str = ""
     user_toml: str = ""
@@ -86,10 +104,13 @@ class WorkloadOptions:
     """The name of the Secret from which the pods read each password."""
     secret_values: Mapping[str, str] = field(default_factory=dict)
     """The content of the Secret in the manifest, or {} if the manifest has none."""
+    secret_type: str = ""
     presets: Setup = field(default_factory=Setup)
-    """The plan's presets that apply."""
-    has_ready_timer: bool = False
-    """Whether the plan's readiness command ends by itself. Adding that to a group that runs would start a rollout."""
+    """The plan's presets that apply, and its login."""
+    has_restart_delay: bool = False
+    admits_only_namespace: bool = False
+    """Whether the manifest has a NetworkPolicy."""
+    never_pulls: bool = False
     cluster_size: int = 0
     """The number of members, which a cluster keeps while it is scaled to 0."""
     storage_class: str | None = None
@@ -107,12 +128,8 @@ class WorkloadOptions:
     """The seconds to stop that the package asks for, unless the running workload has its own time."""
     plan_annotations: Mapping[str, str] = field(default_factory=dict)
     """The annotations of `setup`, with the values that the running workload has."""
-    takes_new_defaults: bool = False
-    """Whether the workload gets the next three although it does not have them yet."""
     fenced_after: int | None = None
     """The value of habitat.sh/leader-fenced-after."""
-    unhealthy_after: str = ""
-    """The value of habitat.sh/leader-unhealthy-after, unless `plan_annotations` has it."""
     evicts_unready: bool = False
     """Whether its disruption budget always allows the eviction of a pod that is not Ready."""
     has_own_probe: bool = False
@@ -140,6 +157,15 @@ class WorkloadOptions:
         return bool(self.storage or self.cluster)
 
     @property
+    def may_have_claims(self) -> bool:
+        """Whether a new workload with these flags is a StatefulSet."""
+        return self.has_claims or (self.keeps_data and not self.declines_storage)
+
+    @property
+    def may_have_passwords(self) -> bool:
+        return any(setup.passwords for setup in (self.setup, self.plan.login, *self.plan.presets))
+
+    @property
     def is_known_cluster(self) -> bool:
         """Whether the catalog has the settings with which this service forms its cluster."""
         return bool(self.cluster and self.plan.cluster)
@@ -160,6 +186,10 @@ class WorkloadOptions:
         return f"{self.name}-cluster"
 
     @property
+    def network_policy_name(self) -> str:
+        return f"{self.name}-own-namespace"
+
+    @property
     def password_settings(self) -> Sequence[str]:
         """The settings that are known to have a password under the package's own hooks."""
         if self.database:
@@ -168,8 +198,8 @@ class WorkloadOptions:
 
     @property
     def has_state(self) -> bool:
-        """Whether a running workload of this name can have data or generated passwords."""
-        return self.has_claims or (self.leader and self.database is not None)
+        """Whether the manifest for a new workload could cost a running one its data, its group, or a password."""
+        return self.may_have_claims or self.leader or self.plan.has_data or bool(self.plan.public_passwords)
 
     @property
     def secret_name(self) -> str:
@@ -207,8 +237,7 @@ class WorkloadOptions:
         """What the plan adds to this workload."""
         if not self.leader:
             return self.presets
-        setup = setup_of(self.plan, leader=self.leader, package_hooks=self.package_hooks)
-        return setup.with_timer(PROBE_TIMEOUT_SECONDS if self.has_ready_timer else None)
+        return setup_of(self.plan, leader=self.leader, package_hooks=self.package_hooks)
 
     @property
     def defect(self) -> str:
@@ -220,10 +249,6 @@ class WorkloadOptions:
         """Whether a rollout of this leader group can lose all of its data, with volumes or without."""
         has_probe = bool(self.ready_command) or self.has_own_probe
         return self.leader and not has_probe and self.setup.annotations.get(CHECKS_REPLICATION) != "true"
-
-    def keeps_data(self, description: Description) -> bool:
-        """Return whether the service needs a volume. For a known plan, `status` has the same answer."""
-        return description.keeps_data if self.plan is UNKNOWN_PLAN else self.plan.has_data
 
     def is_in_development_mode(self, description: Description) -> bool:
         """Return whether the service is known to keep its data only in memory."""
@@ -270,13 +295,13 @@ def followers_service_name(name: str) -> str:
 
 
 def bind_names(binds: Sequence[str]) -> frozenset[str]:
-    """Return the NAME of each NAME:SERVICE.GROUP or NAME:service/SERVICE."""
+    """Return the NAME of each NAME:service/SERVICE or NAME:SERVICE.GROUP."""
     return frozenset(bind.partition(":")[0] for bind in binds)
 
 
 def bind_placeholders(names: Sequence[str] | Mapping[str, str]) -> str:
-    """Return the binds with a placeholder for the service group, for the user to fill in."""
-    return ", ".join(f"{name}:SERVICE.GROUP" for name in names)
+    """Return the binds with a placeholder for the Service, for the user to fill in."""
+    return ", ".join(f"{name}:service/SERVICE" for name in names)
 
 
 def named_ports(description: Description, workload: WorkloadOptions) -> list[NamedPort]:

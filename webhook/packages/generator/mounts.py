@@ -43,11 +43,11 @@ def mount_lines(description: Description, workload: WorkloadOptions) -> Iterator
 
 
 def _volumes_by_folder(workload: WorkloadOptions) -> Mapping[str, Mapping[str, Any]]:
+    volumes: dict[str, Mapping[str, Any]] = {}
     if workload.setup.files:
-        return {FILES_FOLDER: {"name": "cluster", "configMap": {"name": workload.cluster_files_name}}}
-    if not workload.setup.hooks:
-        return {}
-    volumes: dict[str, Mapping[str, Any]] = {HOOKS_FOLDER: workload.own_hooks_volume or {"name": "hooks"}}
+        volumes[FILES_FOLDER] = {"name": "cluster", "configMap": {"name": workload.cluster_files_name}}
+    if workload.setup.hooks:
+        volumes[HOOKS_FOLDER] = workload.own_hooks_volume or {"name": "hooks"}
     for password, secret in workload.passwords.items():
         if password.folder:
             default = {"name": "passwords", "secret": {"secretName": secret}}

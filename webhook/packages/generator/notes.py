@@ -14,20 +14,17 @@ from webhook.packages.generator.data_notes import data_notes
 from webhook.packages.generator.existing import Existing
 from webhook.packages.generator.generate import Manifest
 from webhook.packages.generator.headless_service import missing_port_notes
+from webhook.packages.generator.losses import public_passwords
 from webhook.packages.generator.maintenance import maintenance_notes
 from webhook.packages.generator.model import WorkloadOptions, has_unknown_port_setting
 from webhook.packages.generator.presets import preset_notes
 from webhook.packages.generator.resources import memory_notes, request_notes
 from webhook.packages.generator.setting_notes import durability_notes, setting_notes
-from webhook.packages.generator.setting_paths import config_flag, flatten, split_path
-from webhook.packages.generator.supervisor import RESTART_DELAY_VERSION
+from webhook.packages.generator.setting_paths import config_flag, split_path
 from webhook.packages.generator.var_folder import var_notes
 from webhook.packages.generator.volume_owner import owner_notes
 from webhook.packages.images.habitat.description import Description
 from webhook.packages.images.habitat.ports import loopback_peers, loopback_settings
-
-_PASSWORD_ENDINGS = ("pass", "passphrase", "passwd", "password", "pw", "secret", "token", "apikey", "secretkey")
-_OTHER_ENDINGS = ("bypass", "proxypass", "cgipass", "sgipass", "grpcpass")
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,6 +46,8 @@ def all_notes(manifest: Manifest, existing: Existing, preflight: Preflight) -> I
     yield from preflight.warnings
     if preflight.is_offline and not workload.license:
         yield "the pods start only if you accept Chef's license: add --accept-license"
+    if workload.never_pulls:
+        yield f"no node pulls {workload.image}: load that image into the cluster, or name your registry with --image"
     yield from bind_notes(description, workload)
     if not options or options.discovery == "services":
         yield from discovery_notes(description, workload, existing.workload)
@@ -66,15 +65,9 @@ def _notes_about_data(description: Description, workload: WorkloadOptions, exist
     yield from cluster_notes(description, workload)
     yield from var_notes(description, workload, existing)
     yield from owner_notes(description, workload, existing)
-    yield from durability_notes(workload, existing)
+    yield from durability_notes(workload)
     yield from _volume_notes(workload, existing)
-    yield from _unknown_group_notes(workload, existing)
-    if workload.restart_delay_obstacle:
-        yield (
-            "a leader that crashes can restart without its data, and still lead: if the image has Supervisor "
-            f"{RESTART_DELAY_VERSION} or newer, uncomment habitat.sh/restart-delay. It is not set, because "
-            f"{workload.restart_delay_obstacle}"
-        )
+    yield from _unread_notes(workload, existing)
     yield from maintenance_notes(description, workload, existing)
     yield from preset_notes(workload, existing)
     yield from _secret_notes(workload, existing)
@@ -120,22 +113,18 @@ def _secret_notes(workload: WorkloadOptions, existing: Existing) -> Iterator[str
         use = f". Clients need its key {keys}{probe}" if keys else ""
         yield f"the manifest has the Secret {name}, so keep it out of Git, or name your own with --secret{use}"
         if stored.error:
-            yield f"if that Secret exists already, the manifest replaces its passwords: {stored.error}"
+            yield f"if that Secret exists already, kubectl refuses to replace it: {stored.error}"
     elif needed := [text for key, text in _required_keys(workload).items() if key not in stored.values]:
         reason = f". It was not checked: {stored.error}" if stored.error else ""
         yield f"the manifest has no Secret. The pods start only if {name} exists, with {' and '.join(needed)}{reason}"
 
 
 def _password_setting_notes(description: Description, workload: WorkloadOptions) -> Iterator[str]:
+    if public := public_passwords(description, workload):
+        yield f"the package's default for {list_names(public)} is public: change it ({DOCS_URL}/passwords.md)"
     if (workload.database or workload.cluster) and not workload.has_unknown_settings:
-        defaults, own = flatten(description.config or {}), workload.own_settings
-        paths = {path: split_path(path) for path in workload.password_settings}
-        if public := [text for text, path in paths.items() if defaults.get(path) and path not in own]:
-            yield (
-                f"the package's default for {list_names(public)} is public: set your own in the key {USER_TOML} of a "
-                "Secret, and add --secret NAME. If the database exists, change the password there first"
-            )
-        for password in workload.setup.passwords:
+        own, paths = workload.own_settings, {path: split_path(path) for path in workload.password_settings}
+        for password in workload.setup.passwords if workload.leader else ():
             missing = [path for path in password.settings if split_path(path) not in own]
             if 0 < len(missing) < len(password.settings):
                 yield f"the followers cannot log in to their leader: set {list_names(missing)} to the same password"
@@ -144,22 +133,11 @@ def _password_setting_notes(description: Description, workload: WorkloadOptions)
             yield f"the manifest has {list_names(kept)} of the running workload, so keep it out of Git"
 
 
-def _unknown_group_notes(workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
-    """Name the flags that keep what a running workload may have."""
-    steps = []
-    if workload.passwords and not (workload.own_secret or existing.secret.values):
-        reason = " (each run generates new values)" if workload.secret_values else ""
-        steps.append(f"--secret NAME to keep the Secret with its passwords, if it has one{reason}")
-    if workload.setup.hooks:
-        steps.append("--package-hooks if it has the package's own hooks")
+def _unread_notes(workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
     if existing.failure:
         yield f"{workload.name} could not be read: if it runs already, the manifest keeps none of your edits"
-    elif existing.doubt and existing.namespace and not workload.namespace:
+    elif existing.may_exist_elsewhere and not workload.has_state:
         yield f"if {workload.name} runs outside of namespace {existing.namespace}, add --namespace to keep your edits"
-    if steps and existing.doubt:
-        yield f"if this group exists already, add {', and '.join(steps)}. It may exist, because {existing.doubt}"
-    if workload.setup.hooks and existing.doubt:
-        yield "if this group runs with the hooks of another version of this command, the manifest starts a rollout"
 
 
 def _required_keys(workload: WorkloadOptions) -> dict[str, str]:

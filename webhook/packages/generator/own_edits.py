@@ -33,7 +33,7 @@ from webhook.packages.generator.fields import (
     join_object,
     split_object,
 )
-from webhook.packages.generator.maintenance import FENCED_AFTER
+from webhook.packages.generator.maintenance import FENCED_AFTER, UNHEALTHY_AFTER, has_withdrawn_timeout
 from webhook.packages.generator.manifest import is_printed_probe
 from webhook.packages.generator.model import WorkloadOptions, named_ports
 from webhook.packages.generator.passwords import running_reference
@@ -42,6 +42,7 @@ from webhook.packages.generator.settings import LAST_CONFIG_FLAGS
 from webhook.packages.generator.var_folder import has_var_mount, var_mount
 from webhook.packages.images.building.system import HAB_ID
 from webhook.packages.images.habitat.description import Description
+from webhook.packages.images.naming import default_repository
 
 _POD_SECURITY = (*POD, "securityContext")
 _ROLLOUT_TRIGGERS = {(*ANNOTATIONS, name) for name in ("kubectl.kubernetes.io/restartedAt", CONFIG_CHECKSUM)}
@@ -125,6 +126,14 @@ def _command_fields(
     yield from (path for path in (_option("package"), _option("data-volume")) if path in printed)
     if workload.plan.self_fencing and running.option(FENCED_AFTER) == str(DEFAULT_SECONDS):
         yield _option(FENCED_AFTER)
+    if has_withdrawn_timeout(workload, running):
+        yield _option(UNHEALTHY_AFTER)
+    if workload.secret_settings:
+        yield _option("config-from-env")
+        yield from ((*container, "env", setting.variable) for setting in workload.secret_settings)
+    has_default_image = running.container.get("image", "").startswith(f"{default_repository(description.package)}:")
+    if workload.never_pulls or (has_default_image and live.get((*container, "imagePullPolicy")) == "Never"):
+        yield (*container, "imagePullPolicy")
     architecture = (*POD, "nodeSelector", "kubernetes.io/arch")
     if architecture in printed or live.get(architecture) == "arm64":
         yield architecture

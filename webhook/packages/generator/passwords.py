@@ -17,6 +17,8 @@ from webhook.packages.generator.setting_paths import Settings, flatten, is_valid
 from webhook.packages.generator.settings import last_flags
 from webhook.packages.images.habitat.description import Description
 
+_SECRET_TYPE = "habitat.sh/passwords"  # noqa: S105 - this is no password
+
 
 def with_passwords(description: Description, workload: WorkloadOptions, existing: Existing) -> WorkloadOptions:
     """Return the workload with its references to Secrets and to a ConfigMap, and with the Secret to print."""
@@ -48,7 +50,9 @@ def with_passwords(description: Description, workload: WorkloadOptions, existing
         source = values or existing.secret.values or existing.config.values
     else:
         source = existing.config.values if workload.config_secret or workload.config_map else {}
-    return replace(workload, secret_values=values, user_toml=source.get(USER_TOML, ""))
+    # The API server never changes the type of a Secret. So no apply can put new passwords over those that are in use.
+    secret_type = existing.secret.type or f"{_SECRET_TYPE}-{secrets.token_hex(4)}"
+    return replace(workload, secret_values=values, secret_type=secret_type, user_toml=source.get(USER_TOML, ""))
 
 
 def _check_password_volumes(workload: WorkloadOptions, running: StoredWorkload) -> None:
@@ -65,13 +69,13 @@ def _check_password_volumes(workload: WorkloadOptions, running: StoredWorkload) 
 def _check_password_variables(workload: WorkloadOptions, running: StoredWorkload) -> None:
     """Raise CommandError if a group that becomes a leader group has only some settings of a password in variables."""
     has_file = workload.own_secret or running.option("config-secret") or running.option("config-map")
-    for password in () if running.is_leader_group or has_file else workload.setup.passwords:
+    for password in workload.setup.passwords if workload.leader and not (running.is_leader_group or has_file) else ():
         present = [path for path in password.settings if split_path(path) in workload.env_settings]
         missing = [path for path in password.settings if split_path(path) not in workload.own_settings]
         if present and missing:
             raise CommandError(
                 f"{workload.name} takes {list_names(present)} from a variable, and its followers need the same "
-                f"password in {list_names(missing)}. Add that to the annotation habitat.sh/config-from-env first"
+                f"password in {list_names(missing)}. Add a --config-from-secret for that"
             )
 
 
@@ -138,9 +142,7 @@ def _secret_values(workload: WorkloadOptions, existing: Existing) -> Mapping[str
     if any(running_reference(password, existing.workload) for password in passwords):
         keys = [*(password.key for password in passwords), USER_TOML]
         return {key: stored.values[key] for key in keys if key in stored.values} | dict(stored.values)
-    # A password is generated only if the Secret was read, no workload or claim can need the old one, or no cluster is
-    # configured. In the last case, a note names --secret.
-    if (stored.error and not existing.is_new) or (existing.is_unreadable and not stored.values):
+    if stored.error and (existing.workload or existing.orphaned_claim):  # Its data may need the stored password.
         return {}
     if not is_valid(stored.values.get(USER_TOML, "")):
         raise CommandError(

@@ -11,23 +11,25 @@ from webhook.common.manifests.write import entry_lines
 from webhook.common.names.keys import PRIVATE_FILES, RECOMMENDED
 from webhook.common.objects.image_reference import ImageReference, release_number
 from webhook.common.text import PROGRAM, escape_controls, truncate
-from webhook.packages.generator.maintenance import FENCED_AFTER, UNHEALTHY_AFTER
+from webhook.packages.generator.maintenance import (
+    FENCED_AFTER,
+    RESTART_DELAY,
+    RESTART_DELAY_SECONDS,
+    RESTART_DELAY_VERSION,
+)
 from webhook.packages.generator.model import (
     WorkloadOptions,
     bind_names,
     bind_placeholders,
     required_port,
 )
-from webhook.packages.generator.supervisor import RESTART_DELAY_SECONDS, RESTART_DELAY_VERSION
 from webhook.packages.images.habitat.description import Description
 from webhook.packages.images.naming import default_repository
 
 MAX_COMMENT_WIDTH = 110
 _MAX_DEFAULT_CONFIG_LINES = 20
 _LEADER_SHUTDOWN_SECONDS = 60
-_SERVICE_BIND_COMMENT = (
-    "# NAME:service/SERVICE binds to a Kubernetes Service instead, whose address survives a rollout."
-)
+_GROUP_BIND_COMMENT = "# NAME:SERVICE.GROUP binds to each member of a service group instead, such as redis.default."
 
 
 def annotation_lines(description: Description, workload: WorkloadOptions) -> Iterator[str]:
@@ -50,9 +52,6 @@ def annotation_lines(description: Description, workload: WorkloadOptions) -> Ite
         if workload.fenced_after:
             reason = "seconds after which a leader that has lost its followers refuses writes"
             yield f'habitat.sh/{FENCED_AFTER}: "{workload.fenced_after}"  # {reason}'
-        if workload.unhealthy_after:
-            reason = "seconds after which a leader that cannot store a write is replaced"
-            yield f"habitat.sh/{UNHEALTHY_AFTER}: {render_scalar(workload.unhealthy_after)}  # {reason}"
     elif workload.shutdown_timeout:
         yield f'habitat.sh/shutdown-timeout: "{workload.shutdown_timeout}"  # seconds that the service gets to stop'
     if workload.cluster:
@@ -88,27 +87,27 @@ def _marker(workload: WorkloadOptions) -> Iterator[str]:
 
 
 def _restart_delay(workload: WorkloadOptions) -> Iterator[str]:
-    prefix = "# " if workload.restart_delay_obstacle else ""
+    prefix = "" if workload.has_restart_delay else "# "
     yield f"# Another pod takes over before a crashed leader restarts (Supervisor {RESTART_DELAY_VERSION} or newer)."
-    yield f'{prefix}habitat.sh/restart-delay: "{RESTART_DELAY_SECONDS}"'
+    yield f'{prefix}habitat.sh/{RESTART_DELAY}: "{RESTART_DELAY_SECONDS}"'
 
 
 def _binds(description: Description, workload: WorkloadOptions) -> Iterator[str]:
     """Yield the bind annotation, or comments that describe it.
 
-    A service group is never guessed, because a bind to one that does not exist keeps the pods from starting.
+    A Service is never guessed, because a bind to one that does not exist keeps the pods from starting.
     """
     if workload.binds:
         yield f"habitat.sh/bind: {render_scalar(', '.join(workload.binds))}"
     elif description.binds is None:
         yield "# Builder does not show which binds this package has. If its plan has pkg_binds, fill them in:"
-        yield "# habitat.sh/bind: NAME:SERVICE.GROUP"
-        yield _SERVICE_BIND_COMMENT
+        yield "# habitat.sh/bind: NAME:service/SERVICE"
+        yield _GROUP_BIND_COMMENT
     elif description.binds:
-        yield "# This package needs other services of its ring. Fill in their names and groups, such as redis.default:"
+        yield "# This package needs other services. Fill in the names of their Kubernetes Services:"
         yield from _bind_comments(description.binds)
         yield _fit_comment(f"# habitat.sh/bind: {bind_placeholders(description.binds)}")
-        yield _SERVICE_BIND_COMMENT
+        yield _GROUP_BIND_COMMENT
     optional = {
         name: exports
         for name, exports in (description.optional_binds or {}).items()
@@ -136,6 +135,8 @@ def _config(description: Description, workload: WorkloadOptions) -> Iterator[str
     for name, source in (("config-secret", workload.config_secret), ("config-map", workload.config_map)):
         if source:
             yield f"habitat.sh/{name}: {render_scalar(source)}"
+    if workload.config_from_env:
+        yield from entry_lines("habitat.sh/config-from-env", workload.config_from_env, 0)
     if (
         workload.leader
         and workload.config_secret

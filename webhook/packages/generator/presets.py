@@ -1,7 +1,7 @@
 """Choose the presets of a public plan that a workload gets, and fill in their variables.
 
-A preset such as compaction or a login could harm a workload that runs. So only a workload that is known to be new gets
-it unasked. An annotation then marks the workload, so that the next run prints the same manifest.
+A preset such as compaction or a login could harm a workload that runs. So only a new workload gets it
+unasked. An annotation then marks the workload, so that the next run prints the same manifest.
 """
 
 import re
@@ -15,10 +15,11 @@ from webhook.common.names.keys import USER_TOML
 from webhook.common.objects.quantity import parse_quantity
 from webhook.common.plans.model import Preset, Setting, Variable, combine
 from webhook.common.text import join_names
+from webhook.inject.annotations.config_from_env import setting_keys
 from webhook.packages.generator.existing import Existing, StoredWorkload
 from webhook.packages.generator.model import FROM_VARIABLE, WorkloadOptions
 from webhook.packages.generator.passwords import running_reference
-from webhook.packages.generator.setting_paths import flatten, parse_settings, split_path
+from webhook.packages.generator.setting_paths import SettingPath, flatten, parse_settings, split_path
 from webhook.packages.images.habitat.description import Description
 
 _PLACEHOLDER = re.compile(r"\{\{([\w.-]+)\}\}")
@@ -26,15 +27,32 @@ _PLACEHOLDER = re.compile(r"\{\{([\w.-]+)\}\}")
 
 def with_presets(workload: WorkloadOptions, existing: Existing) -> WorkloadOptions:
     presets = _fitting_presets(workload, existing.workload)
-    is_harmless = existing.is_new and not (workload.declines_recommended or _may_split_group(presets, workload))
+    is_harmless = not (existing.workload or workload.declines_recommended or _may_split_group(presets, workload))
     is_wanted = workload.is_recommended or is_harmless or existing.workload.has_recommended
-    setup = combine(preset for preset in presets if is_wanted or not preset.for_new)
+    login = [workload.plan.login] if _has_login(workload, existing.workload) else []
+    setup = combine([*login, *(preset for preset in presets if is_wanted or not preset.for_new)])
     settings = [_with_extra_lines(setting, workload, existing) for setting in setup.settings]
     return replace(
         workload,
         is_recommended=is_wanted and any(preset.for_new for preset in presets),
         presets=structs.replace(setup, settings=settings),
     )
+
+
+def _has_login(workload: WorkloadOptions, running: StoredWorkload) -> bool:
+    """Return whether a single server has the plan's login. A new one gets it, unless a flag takes care of that."""
+    login = workload.plan.login
+    if running or workload.cluster:
+        return any(running_reference(password, running) for password in login.passwords)
+    paths = [path for password in login.passwords for path in password.settings]
+    paths += [setting.path for setting in login.settings if setting.is_essential]
+    return _commanded_paths(workload, running).isdisjoint(map(split_path, paths))
+
+
+def _commanded_paths(workload: WorkloadOptions, running: StoredWorkload) -> set[SettingPath]:
+    """Return the settings that a flag sets, or that come from a variable."""
+    keys = setting_keys(workload.config_from_env or running.option("config-from-env"))
+    return {*parse_settings(workload.config_flags), *map(split_path, keys)}
 
 
 def _fitting_presets(workload: WorkloadOptions, running: StoredWorkload) -> list[Preset]:
@@ -54,7 +72,8 @@ def _with_extra_lines(setting: Setting, workload: WorkloadOptions, existing: Exi
 
 
 def _may_split_group(presets: Sequence[Preset], workload: WorkloadOptions) -> bool:
-    return workload.name not in workload.plan.names and any(preset.is_for_whole_group for preset in presets)
+    has_own_group = workload.name in (*workload.plan.names, workload.group)
+    return not has_own_group and any(preset.is_for_whole_group for preset in presets)
 
 
 def _is_overridden(preset: Preset, workload: WorkloadOptions, running: StoredWorkload) -> bool:
@@ -67,8 +86,8 @@ def _is_overridden(preset: Preset, workload: WorkloadOptions, running: StoredWor
     live = parse_settings(running.option("config"))
     if running.has_recommended and not preset.passwords and ours.items() <= live.items():
         return False
-    own = live | parse_settings(workload.config_flags)
-    sources = map(running.option, ("config-secret", "config-map", "config-from-env"))
+    own = live.keys() | _commanded_paths(workload, running)
+    sources = map(running.option, ("config-secret", "config-map"))
     may_set_them = bool(workload.own_secret or workload.binds) or any(sources)
     return may_set_them or any(split_path(path) in own for path in preset.unless_settings)
 
@@ -99,14 +118,13 @@ def outdated_variables(workload: WorkloadOptions, running: StoredWorkload) -> It
 
 
 def preset_notes(workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
-    """Name the presets that the manifest lacks, because the workload runs or may run."""
+    """Name the presets that the manifest lacks, because the workload runs, or may share its group."""
     presets = _fitting_presets(workload, existing.workload)
     withheld = [preset.for_new for preset in presets if preset.for_new]
     link = f"{DOCS_URL}/clustered-services.md#recommended-settings"
     if workload.declines_recommended and workload.is_recommended:
         yield f"{workload.name} has the recommended settings, and keeps them despite --no-recommended ({link})"
     elif withheld and not (workload.is_recommended or workload.declines_recommended):
-        step = "to adopt that" if existing.workload else f"if {workload.name} is new, or has had that"
-        if _may_split_group(presets, workload):
-            step = f"if {workload.name} is the only workload of its group"
+        is_shared = _may_split_group(presets, workload)
+        step = f"if {workload.name} is the only workload of its group" if is_shared else "to adopt that"
         yield f"the manifest lacks {join_names(withheld)}: {step}, add --recommended ({link})"

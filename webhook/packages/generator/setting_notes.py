@@ -6,12 +6,9 @@ from webhook.common.findings.links import DOCS_URL
 from webhook.common.names.keys import USER_TOML
 from webhook.common.text import closest_match, list_names
 from webhook.inject.annotations.binds import EXPORTS_TABLE, service_binds
-from webhook.packages.generator.existing import Existing
-from webhook.packages.generator.maintenance import replaces_unhealthy_leader
 from webhook.packages.generator.model import WorkloadOptions
 from webhook.packages.generator.setting_paths import (
     SettingPath,
-    config_flag,
     flatten,
     parse_settings,
     split_path,
@@ -40,20 +37,15 @@ def setting_notes(description: Description, workload: WorkloadOptions) -> Iterat
     yield from _dotted_name_notes(workload)
 
 
-def durability_notes(workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
-    """Yield a note if the service lacks its durable format, or may get it without a conversion."""
+def durability_notes(workload: WorkloadOptions) -> Iterator[str]:
+    """Yield a note if the service lacks its durable format."""
     durable = workload.durable_format
     if durable is None or not workload.storage or split_path(durable.path) in workload.env_settings:
         return
-    link = f"{DOCS_URL}/{durable.procedure}"
     if not has_setting(workload.own_settings, durable):
-        flag = config_flag(durable.path, durable.value)
-        step = f"Add {flag} if the group is new, or has had it. Otherwise convert" if existing.doubt else "Convert"
         condition = f"unless {USER_TOML} sets" if workload.has_unknown_settings else "without"
-        risk = durable.risk(replaces_unhealthy_leader=replaces_unhealthy_leader(workload, existing))
-        yield f"{condition} {durable.path}, {risk}. {step} the data first: {link}"
-    elif existing.doubt:
-        yield f"a group that has run without {durable.path} loses its data with this manifest. Convert it first: {link}"
+        risk = durable.risk(replaces_unhealthy_leader=False)
+        yield f"{condition} {durable.path}, {risk}. Convert the data first: {DOCS_URL}/{durable.procedure}"
 
 
 def _unused_setting_notes(description: Description, workload: WorkloadOptions) -> Iterator[str]:

@@ -73,7 +73,8 @@ def with_settings(workload: WorkloadOptions, existing: Existing) -> WorkloadOpti
     if twice := [toml_key(path) for path in merged if _overlaps(path, workload.env_settings)]:
         raise CommandError(
             f"{workload.name} takes {list_names(twice)} from a variable, so the webhook would refuse the same setting "
-            "in habitat.sh/config. Remove it from --config, or from the annotation habitat.sh/config-from-env"
+            "in habitat.sh/config. Remove it from --config, or from --config-from-secret and the annotation "
+            "habitat.sh/config-from-env"
         )
 
     if merged == flags:
@@ -125,8 +126,8 @@ def has_setting(settings: Settings, setting: Setting) -> bool:
 def _data_format(workload: WorkloadOptions, existing: Existing) -> list[Setting]:
     """Return the plan's durable format for new volumes, and for a workload that has it already."""
     durable, live = workload.durable_format, parse_settings(existing.workload.option("config"))
-    # In doubt, the setting is left out: with it, the service would ignore all data that was written without it.
-    return [durable] if durable and workload.storage and (existing.is_new or has_setting(live, durable)) else []
+    # With the setting, the service would ignore all data that was written without it.
+    return [durable] if durable and workload.storage and (not existing.workload or has_setting(live, durable)) else []
 
 
 def _shared_passwords(setup: Setup, flags: Settings) -> list[Setting]:

@@ -24,12 +24,8 @@ def keeps_var(description: Description, workload: WorkloadOptions, existing: Exi
         return _keeps_var_of_running(description, workload, existing.workload)
     if workload.var_flag is not None:
         return workload.var_flag
-    is_absent = existing.is_new or existing.has_only_claims
-    has_evidence = description.hooks is not None or bool(workload.plan.data_in_var)
-    # A cluster may run without the mount if an earlier release has taken its package's messages for a sign of data.
-    may_lack_mount = description.prints_data_path and not workload.plan.data_in_var
-    is_default = (bool(workload.cluster) and not may_lack_mount) or (is_absent and has_evidence)
-    return is_default and bool(_reason_to_keep(description, workload, existing))
+    has_evidence = description.hooks is not None or workload.plan.data_in_var or workload.cluster
+    return bool(has_evidence and _reason_to_keep(description, workload, existing))
 
 
 def has_var_mount(description: Description, running: StoredWorkload) -> bool:
@@ -66,7 +62,7 @@ def _reason_to_keep(description: Description, workload: WorkloadOptions, existin
         return ""
     if not description.keeps_data:
         return _hint(description) or f"{package} is not seen to use its data folder"
-    if description.composes_data_path and not (existing.is_new or existing.workload):
+    if description.composes_data_path and existing.has_only_claims:
         return f"{workload.name} may be from version 0.7.0, which kept var for this package"
     return ""
 
@@ -100,5 +96,5 @@ def var_notes(description: Description, workload: WorkloadOptions, existing: Exi
     elif reason:
         step = "save what the running pods have there, and" if running else "or if an earlier manifest has kept it,"
         yield f"{reason}, and {folder} is not on the volume: to keep that folder, {step} add --keep-var"
-    elif existing.has_orphaned_claims and not (running or workload.database or workload.is_known_cluster):
+    elif existing.has_only_claims and not (workload.database or workload.is_known_cluster):
         yield f"the claims of {workload.name} exist: if an earlier manifest has kept {folder} on them, add --keep-var"

@@ -18,7 +18,7 @@ from webhook.packages.images.habitat.description import Description
 _LINK = f"{DOCS_URL}/data-volumes.md#hooks-that-must-own-their-directories"
 
 
-def prepares_volume(description: Description, workload: WorkloadOptions, existing: Existing, *, is_new: bool) -> bool:
+def prepares_volume(description: Description, workload: WorkloadOptions, existing: Existing) -> bool:
     """Add the marker only together with a new volume or a new mount, so that it never causes a rollout."""
     running = existing.workload
     is_tried = workload.plan is not UNKNOWN_PLAN and not workload.plan.must_own_data
@@ -30,9 +30,9 @@ def prepares_volume(description: Description, workload: WorkloadOptions, existin
     is_exported = bool(release_number(ImageReference.parse(workload.image).tag))
     if workload.restricted or description.user == "root" or not (is_exported or workload.plan.must_own_data):
         return False
-    if not running:
-        return is_new or existing.has_only_claims
-    return running.kind == "Deployment" or (workload.keeps_var and not has_var_mount(description, running))
+    if not running or running.kind == "Deployment":
+        return True
+    return workload.keeps_var and not has_var_mount(description, running)
 
 
 def keeps_files_private(description: Description, workload: WorkloadOptions, existing: Existing) -> bool:

@@ -89,9 +89,6 @@ class Description:
     composes_data_path: bool = False
     """Whether it names its data folder only as `data` below the path of the service, which 0.7.0 did not recognize."""
 
-    prints_data_path: bool = False
-    """Whether it names its data folder only in messages, which releases up to 0.9.0 took for a sign of data."""
-
     restricts_data_folder: bool = False
     """Whether a hook is seen to close the data folder itself to all but its owner."""
 
@@ -124,7 +121,6 @@ class Description:
             any(hints),
             keeps_data,
             template_with_data_in_var=template_with_data_in_var(texts, package.name),
-            prints_data_path=not keeps_data and names_data_folder(source, package.name),
             composes_data_path=keeps_data and not names_data_folder(source, package.name),
             shutdown_timeout=shutdown_timeout(
                 plan.word("pkg_shutdown_timeout_sec") or "", has_signal=plan.has("pkg_shutdown_signal")

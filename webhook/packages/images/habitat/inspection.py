@@ -59,7 +59,6 @@ def describe_package(hart: Hart, ident: Ident, limit: SizeLimit) -> Description:
         user=contents.user,
         is_service=contents.is_service,
         keeps_data=keeps_data,
-        prints_data_path=not keeps_data and names_data_folder(source, ident.name),
         composes_data_path=keeps_data and not names_data_folder(source, ident.name),
         hooks=frozenset(name.replace("_", "-") for name in contents.files.get("hooks", ())),
         loopback_lines=tuple(_loopback_lines(contents, ports)),

@@ -1,0 +1,151 @@
+"""Refuse a manifest that is known to lose data, or to have a public password.
+
+A workload that already runs in such a way still gets its manifest, and `data_notes` names the risk.
+"""
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from webhook.common.findings.links import DOCS_URL, MOVE_TO_VOLUME
+from webhook.common.objects.volumes import data_folder, outlives_pod
+from webhook.common.runtime.errors import CommandError
+from webhook.packages.generator.comparison import replaces_pods
+from webhook.packages.generator.data_notes import (
+    better_shape,
+    development_cure,
+    development_problem,
+    joins_group,
+    way_to_other_members,
+)
+from webhook.packages.generator.existing import Existing, StoredWorkload
+from webhook.packages.generator.model import WorkloadOptions
+from webhook.packages.generator.setting_paths import config_flag, flatten, split_path
+from webhook.packages.images.habitat.description import Description
+
+_SHAPES = f"{DOCS_URL}/clustered-services.md#choose-a-shape"
+
+
+def check_known(flags: WorkloadOptions, existing: Existing, *, assume_new: bool) -> None:
+    """Raise CommandError if data or a password depends on something that the cluster has not shown."""
+    if not flags.has_state:
+        return
+    risk = f"If {flags.name} runs already, a manifest that does not keep its settings and passwords can lose its data"
+    if existing.failure:
+        raise CommandError(
+            f"{existing.failure}. {risk}. Try again when the cluster can be read, or add --offline --assume-new if "
+            "it is new"
+        )
+    if assume_new:
+        return
+    if not existing.namespace:
+        raise CommandError(
+            f"no cluster was read. {risk}. To keep them, run the command with a kubeconfig for its cluster, and "
+            f"without --offline. If {flags.name} is new, add --assume-new"
+        )
+    if existing.has_only_claims and (flags.database or flags.may_have_passwords):
+        raise CommandError(
+            f"the claim {existing.orphaned_claim} exists without its StatefulSet, so nothing shows how its data was "
+            f"stored. If you have the last manifest of {flags.name}, apply that, and run this command again. "
+            f"Otherwise, add --assume-new, which keeps the claims{''.join(_conditions_for_claims(flags, existing))}"
+        )
+
+
+def _conditions_for_claims(flags: WorkloadOptions, existing: Existing) -> Iterator[str]:
+    if durable := flags.durable_format:
+        yield f". Unless it has run with {durable.path}, also add {config_flag(durable.path, 'no')}, or it starts empty"
+    if flags.setup.hooks:
+        yield ". If it has run with the package's own hooks, also add --package-hooks"
+    if not existing.secret.values:
+        yield ". Its data may have a password that no Secret has any more: give it with --config-from-secret"
+
+
+def check_manifest(
+    description: Description, workload: WorkloadOptions, existing: Existing, document: Mapping[str, Any]
+) -> None:
+    """Raise CommandError for the first loss. `document` is the printed workload."""
+    running = existing.workload
+    problems = (
+        *_leader_problems(description, workload, existing),
+        *_split_problems(description, workload, running),
+        *(() if running or existing.orphaned_claim else _problems_of_new(description, workload)),
+        *_only_copy_problems(description, workload, running, document),
+    )
+    if problems:
+        raise CommandError(problems[0])
+
+
+def _leader_problems(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
+    running, package = existing.workload, description.package
+    if workload.defect and not (running.is_leader_group or (existing.has_only_claims and workload.package_hooks)):
+        if running or not workload.plan.leader.hooks:
+            cure = workload.plan.remedy if running else "Remove --topology leader to run one pod with a volume"
+        else:
+            cure = "Remove --package-hooks"
+        yield f"{package} does not work as a leader group: {workload.defect}. {cure.removesuffix('.')}"
+    has_no_data = workload.declines_storage and not workload.keeps_data
+    runs_like_that = running.is_leader_group and not running.ready_command
+    if workload.risks_data and not (workload.defect or workload.plan.cluster or has_no_data or runs_like_that):
+        way = "" if workload.keeps_data else ". If the group keeps no data, add --storage none instead"
+        yield (
+            "a rollout or a drain could lose all data of this group, because a new pod would be Ready before it has "
+            "copied the data. Add --ready-command with a command that succeeds only when the pod has caught up with "
+            f"the leader, such as the package's health-check hook if that checks it{way} ({DOCS_URL}/replication.md)"
+        )
+
+
+def _split_problems(description: Description, workload: WorkloadOptions, running: StoredWorkload) -> Iterator[str]:
+    """Yield a problem if the pods of a known plan would be separate servers behind one Service."""
+    cluster, package = workload.plan.cluster, description.package
+    if (running.replicas > 1 and running) or workload.is_known_cluster or not workload.plan.has_data:
+        return
+    if cluster and cluster.defect and (workload.replicas > 1 or (workload.leader and not running.is_leader_group)):
+        yield f"{package} does not work in this shape: {cluster.defect}. Use --clustered instead ({_SHAPES})"
+    is_separate = not (
+        cluster or (workload.leader and workload.database) or way_to_other_members(description, workload)
+    )
+    if is_separate and workload.replicas > 1 and not workload.declines_storage:
+        remove = "Remove --clustered, and use" if workload.cluster else "Use"
+        yield (
+            f"the {workload.replicas} pods of {package} would be separate servers behind one Service, each with a part "
+            f"of the data. {remove} {better_shape(description, workload)} ({_SHAPES})"
+        )
+
+
+def _problems_of_new(description: Description, workload: WorkloadOptions) -> Iterator[str]:
+    if workload.is_in_development_mode(description) and not workload.declines_storage:
+        yield f"{development_problem(description)}: {development_cure(workload)}. To lose it, add --storage none"
+    for path in public_passwords(description, workload):
+        way = f"set it in the Secret {workload.own_secret}" if workload.own_secret else "put your own into a Secret"
+        flag = "" if workload.own_secret else f", and add --config-from-secret {path}=SECRET/KEY"
+        yield f"the default for {path} of {description.package} is public: {way}{flag}"
+
+
+def public_passwords(description: Description, workload: WorkloadOptions) -> list[str]:
+    """Return the settings that are known to keep a password which anyone can look up."""
+    defaults = {} if workload.has_unknown_settings else flatten(description.config or {})
+    paths = ((text, split_path(text)) for text in workload.plan.public_passwords)
+    return [text for text, path in paths if defaults.get(path) and path not in workload.own_settings]
+
+
+def _only_copy_problems(
+    description: Description, workload: WorkloadOptions, running: StoredWorkload, document: Mapping[str, Any]
+) -> Iterator[str]:
+    """Yield a problem if a Deployment has data, and the manifest would serve its clients from an empty pod."""
+    has_data = workload.keeps_data and running.option("stateless") != "true"
+    if running.kind != "Deployment" or not (has_data and running.replicas) or joins_group(workload, running):
+        return
+    if workload.has_claims:
+        yield (
+            f"{workload.name} runs as a Deployment, and a StatefulSet would serve beside it, without its data. To keep "
+            f"the data, follow {MOVE_TO_VOLUME}. If it has none, delete the Deployment first"
+        )
+    elif not (workload.declines_storage or _has_volume(description, running)) and replaces_pods(document, running):
+        yield (
+            f"{workload.name} has no volume, and the manifest would replace the pod with the only copy of its data. To "
+            f"keep the data, follow {MOVE_TO_VOLUME}. If you do not need it, add --storage none"
+        )
+
+
+def _has_volume(description: Description, running: StoredWorkload) -> bool:
+    is_mounted = outlives_pod(running.template, running.container, data_folder(description.package.name))
+    return is_mounted or bool(running.option("data-claim") or running.option("data-volume"))
