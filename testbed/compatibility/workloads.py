@@ -40,7 +40,8 @@ def printed_workloads(tree: Path) -> dict[str, str]:
     with builder_for_lines() as builder, running_driver(tree) as driver, tempfile.TemporaryDirectory() as home:
         variables = {"HOME": home, "HAB_BLDR_URL": builder.url}
         runs = {
-            name: driver.send(Run(["new", *line, "--offline"], home, variables, "")) for name, line in LINES.items()
+            name: driver.send(Run(["new", *line, "--offline", "--assume-new"], home, variables, ""))
+            for name, line in LINES.items()
         }
     assert not any(exit_code for exit_code, *_ in runs.values()), runs
     return {name: output for name, (_, output, _) in runs.items()}

@@ -2,11 +2,12 @@
 
 import contextlib
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 from pathlib import Path
 
+from testbed import ROOT
 from testbed.controlplane.client import WaitError
 from testbed.installation.manifests import parse
 from testbed.node.pods import Manifest, Pods
@@ -18,6 +19,7 @@ LEADER, FOLLOWER = "habitat.sh/leader", "habitat.sh/follower"
 WAIT_SECONDS = 300
 POLL_SECONDS = 0.25
 EVICTION_RETRY_SECONDS = 1
+_NO_CHECK = "--ready-command=true"
 
 
 def until[T](
@@ -99,6 +101,12 @@ class Pod:
         return bool(self.raw["metadata"]["labels"].get(label) == "true")
 
 
+def _unchecked_replication(ident: str, options: Sequence[str]) -> list[str]:
+    """Return the flag with which `new` prints a leader group that is to run without a readiness command."""
+    has_command = ident.startswith("core/") or any(option.startswith("--ready-command") for option in options)
+    return [_NO_CHECK] if "--topology=leader" in options and not has_command else []
+
+
 @dataclass
 class Workload:
     """A Deployment or StatefulSet, and the objects that `new` prints with it."""
@@ -118,11 +126,16 @@ class Workload:
     @classmethod
     def new(cls, product: Product, namespace: str, ident: str, *options: str, tree: Path | None = None) -> Workload:
         """Generate the manifests. The caller may edit them before it applies them."""
-        # Only a group that `new` knows to be new gets all defaults of its public plan.
         is_online = ident == PUBLIC_REDIS or any(option.startswith("--namespace=") for option in options)
-        target = f"--namespace={namespace}" if is_online else "--offline"
-        common = (f"--image={product.image(ident)}", f"--replicas={REPLICAS}", "--accept-license", target)
-        return cls(product, namespace, list(parse(product.manifests(ident, *common, *options, tree=tree))))
+        common = [f"--image={product.image(ident)}", f"--replicas={REPLICAS}", "--accept-license"]
+        common += [f"--namespace={namespace}" if is_online else "--offline"]
+        if tree is None and product.tree == ROOT:  # A scenario's own flags come later, and so override these.
+            common += ["--assume-new", "--storage=none", *_unchecked_replication(ident, options)]
+        workload = cls(product, namespace, list(parse(product.manifests(ident, *common, *options, tree=tree))))
+        if _NO_CHECK in common:
+            del workload.container["readinessProbe"]
+            workload.annotations["habitat.sh/ready-port"] = str(workload.container["ports"][0]["containerPort"])
+        return workload
 
     @property
     def reference(self) -> str:

@@ -17,7 +17,17 @@ ZONE = "topology.kubernetes.io/zone"
 def leader_group(namespace, *options):
     with fake_builder() as builder:
         builder.publish("core/redis/8.2.1/20261102120000", "pkg_exposes=(port)", "port = 6379", (6379,))
-        arguments = ("core/redis", "-n", namespace, "--topology", "leader", "--offline", *options)
+        arguments = (
+            "core/redis",
+            "-n",
+            namespace,
+            "--topology",
+            "leader",
+            "--offline",
+            "--assume-new",
+            "--storage=none",
+            *options,
+        )
         result = run("new", *arguments, HAB_BLDR_URL=builder.url, NO_PROXY="*")
     assert result.exit_code == 0, result.stderr
     return parse_yaml_stream(result.stdout)[0]

@@ -85,7 +85,7 @@ def run_new(line: str) -> Result:
         builder.publish("core/elasticsearch/6.8.23/20261102120000", "pkg_exposes=(port)", "port = 9200", (9200,))
         builder.publish("core/rabbitmq/3.11.11/20261102120000", "pkg_exposes=(port)", "port = 5672", (5672,))
         builder.publish("acme/web/1.0.0/20261102120000", WEB_PLAN, "port = 8080\nworkers = 2", (8080,))
-        result = run(*words[:end], "--offline", HAB_BLDR_URL=builder.url)
+        result = run(*words[:end], "--offline", "--assume-new", HAB_BLDR_URL=builder.url)
     assert result.exit_code == 0, result.stderr
     return result
 

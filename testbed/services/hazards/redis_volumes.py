@@ -1,4 +1,4 @@
-"""Test that a Redis leader is replaced if its volume stores nothing, and never because it loads or is copied."""
+"""Test that a Redis loses no write if volumes store nothing, and keeps its leader while that loads or is copied."""
 
 import contextlib
 import functools
@@ -6,11 +6,12 @@ import os
 import re
 import time
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from testbed.node import disks, machine
 from testbed.services import nodes, replication
-from testbed.services.clients import Redis
+from testbed.services.clients import Redis, redis
 from testbed.services.databases import lost_writes
 from testbed.services.group import POLL_SECONDS, START_SECONDS, SWITCHOVER, Group
 from testbed.services.hazards.followers import COPY_SECONDS
@@ -21,6 +22,7 @@ from testbed.services.scenario import Batch, Run, Scenario
 from testbed.services.workload import LEADER, REPLICAS, Workload, host_volumes, until
 
 FAILOVER_SECONDS, LOAD_SECONDS, KEYS = 90, 120, 1200
+STALL_SECONDS, WAITING_CLIENTS = 55, 20
 UNHEALTHY_AFTER = "habitat.sh/leader-unhealthy-after"
 _ADVICE = re.compile(r"habitat-webhook\s+(switchover\s+\S+\s+-n\s+\S+\s+--to\s+\S+)")
 _SLOW_LOADING = f"0\\nkey-load-delay {LOAD_SECONDS * 1_000_000 // KEYS}\\nloading-process-events-interval-bytes 1024"
@@ -51,11 +53,11 @@ def _start(run: Run, workload: Workload) -> Group:
     return Group(workload, (), REPLICAS, replication)
 
 
-def _broken_leader(run: Run, fault: Fault, *, is_new: bool) -> None:
-    """Break the leader's volume. A group that is not new lacks the annotation, and gets the advice of `status`."""
+def _broken_leader(run: Run, fault: Fault, *, is_annotated: bool) -> None:
+    """Break the leader's volume. A group without the annotation pauses, and gets the advice of `status`."""
     workload, result = run.new(PUBLIC_REDIS, "--topology=leader", "--storage=1Gi"), Result(run.scenario.name)
-    if not is_new:
-        del workload.annotations[UNHEALTHY_AFTER]
+    if is_annotated:
+        workload.annotations[UNHEALTHY_AFTER] = "25"
     group = _start(run, workload)
     group.settle()
     group.fill()
@@ -66,7 +68,7 @@ def _broken_leader(run: Run, fault: Fault, *, is_new: bool) -> None:
         time.sleep(2)
         with fault(volume):
             began = time.time()
-            if not is_new:
+            if not is_annotated:
                 found = until("a command", lambda: _ADVICE.search(run.status().stdout), 60, 5 * POLL_SECONDS)
                 run.save_status(run.scenario.name, began)
                 run.product.run(*found[1].split())
@@ -78,9 +80,67 @@ def _broken_leader(run: Run, fault: Fault, *, is_new: bool) -> None:
     run.record(result)
 
 
+def _stalled_leader(run: Run) -> None:
+    """Freeze the leader's volume while clients wait. When it wakes, it acknowledges each of their writes."""
+    workload, result = run.new(PUBLIC_REDIS, "--topology=leader", "--storage=1Gi"), Result(run.scenario.name)
+    group = _start(run, workload)
+    group.settle()
+    leader = workload.leader()
+    (volume,) = (run.scratch / run.namespace).glob(f"*-{leader.name}")
+
+    def write(number: int) -> str:
+        time.sleep(number)
+        with contextlib.closing(Redis(leader.address, timeout=2 * STALL_SECONDS)) as client:
+            return f"key:{number}" if client("SET", f"key:{number}", "value") == "OK" else ""
+
+    with ThreadPoolExecutor(WAITING_CLIENTS) as pool, disks.frozen(volume):
+        writes = [pool.submit(write, number) for number in range(WAITING_CLIENTS)]
+        time.sleep(STALL_SECONDS)
+    keys = [each.result() for each in writes if not each.exception()]
+    group.settle()
+    lost = [key for key in keys if redis(workload.leader().address, "GET", key) != "value"]
+    result.note = f"{len(keys)} acknowledged writes"
+    result.require(bool(keys) and not lost, f"{len(lost)} of {len(keys)} acknowledged writes were lost")
+    run.record(result)
+
+
+def _broken_followers(run: Run) -> None:
+    """Let the volumes of the followers refuse writes, and later that of the leader."""
+    workload, result = run.new(PUBLIC_REDIS, "--topology=leader", "--storage=1Gi"), Result(run.scenario.name)
+    group = _start(run, workload)
+    group.settle()
+    group.fill()
+    leader = workload.leader()
+    volumes = {pod.name: next((run.scratch / run.namespace).glob(f"*-{pod.name}")) for pod in workload.pods()}
+    with group.writes(5) as result.traffic:
+        with contextlib.ExitStack() as faults:
+            for name in volumes.keys() - {leader.name}:
+                faults.enter_context(_full(volumes[name]))
+            until("the followers to leave", lambda: [pod.name for pod in workload.pods() if pod.ready] == [leader.name])
+            faults.enter_context(_full(volumes[leader.name]))
+            time.sleep(STALL_SECONDS)
+        group.judge_recovery(result)
+    run.record(result)
+
+
+@contextlib.contextmanager
+def _full(folder: Path) -> Iterator[None]:
+    filler = folder / "filler"
+    with contextlib.suppress(OSError), filler.open("wb", buffering=0) as file:
+        for size in (1 << 24, 1 << 16, 1 << 10):
+            with contextlib.suppress(OSError):
+                while True:
+                    os.posix_fallocate(file.fileno(), os.fstat(file.fileno()).st_size, size)
+    try:
+        yield
+    finally:
+        filler.unlink()
+
+
 def _frozen_successor(run: Run) -> None:
     """Switch over to a follower whose volume is frozen. It is idle, so it is still Ready."""
     workload, result = run.new(PUBLIC_REDIS, "--topology=leader", "--storage=1Gi"), Result(run.scenario.name)
+    workload.annotations[UNHEALTHY_AFTER] = "25"
     group = _start(run, workload)
     group.settle()
     group.fill()
@@ -120,6 +180,7 @@ def _require_one_leader(run: Run, group: Group, seconds: float) -> None:
 def _loading(run: Run) -> None:
     """Switch over. That restarts each member, which then loads its data."""
     workload = run.new(PUBLIC_REDIS, "--topology=leader", "--storage=1Gi", f'--config=timeout = "{_SLOW_LOADING}"')
+    workload.annotations[UNHEALTHY_AFTER] = "25"
     group = _start(run, workload)
     group.settle()
     group.fill()
@@ -146,10 +207,12 @@ def _scenario(kind: str, function: Callable[[Run], None], batch: str) -> Scenari
 
 SCENARIOS = [
     *(
-        _scenario(f"{name}/{age}", functools.partial(_broken_leader, fault=fault, is_new=age == "new"), f"{name} Redis")
+        _scenario(f"{name}/{kind}", functools.partial(_broken_leader, fault=fault, is_annotated=has), f"{name} Redis")
         for name, fault in (("read-only", _read_only), ("frozen", disks.frozen))
-        for age in ("new", "running")
+        for kind, has in (("annotated", True), ("default", False))
     ),
+    _scenario("stalled", _stalled_leader, "Redis that pauses"),
+    _scenario("full", _broken_followers, "Redis that pauses"),
     _scenario("frozen/successor", _frozen_successor, "frozen Redis successor"),
     _scenario("loading", _loading, "slow Redis"),
     _scenario("first-copy", _first_copy, "slow Redis"),

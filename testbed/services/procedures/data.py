@@ -1,11 +1,13 @@
 """Back up and restore Redis and a plain volume, and change a Redis that has data. `orders` does so for PostgreSQL."""
 
+import functools
 import signal
+from http import HTTPStatus
 
 from testbed.manual import backups
 from testbed.manual.reader import Reader
 from testbed.services import containers
-from testbed.services.packages import PUBLIC_REDIS, WEB
+from testbed.services.packages import POSTGRESQL, PUBLIC_REDIS, WEB
 from testbed.services.procedures.setting import procedure, restrict, start_redis
 from testbed.services.scenario import Run
 from testbed.services.workload import REPLICAS, Workload, until
@@ -86,19 +88,66 @@ def _change_redis(run: Run, reader: Reader) -> None:
 
 
 def _move_to_volume(run: Run, reader: Reader) -> None:
-    """Redis stands in for the manual's MariaDB. It saves the last value only if it stops in order."""
-    line = f"habitat-webhook new {PUBLIC_REDIS} -n shop --image registry.example.com --accept-license"
-    reader.run(f"{line} | kubectl apply -f -", "kubectl -n shop rollout status deployment/redis")
-    reader.run(*(f"kubectl -n shop exec deployment/redis -- redis-cli {words}" for words in ("save", "set key value")))
-    reader.words |= {"core/mariadb": "core/redis", "mariadb": "redis"}
-    reader.save_files(backups.PAGE)
-    reader.follow(_MOVE_PAGE, "Move one pod", 1, 2, 3, 4)
-    reader.run('kubectl -n shop delete pod "$claim"')
-    assert "the Deployment redis stays" in reader.run(f"{line} --storage 1Gi | kubectl apply -f -")
-    reader.run("kubectl -n shop rollout status statefulset/redis")
-    reader.follow(_MOVE_PAGE, "Move one pod", 6)
-    assert reader.run("kubectl -n shop exec redis-0 -- redis-cli get key") == "value\n"
+    """Redis stands in for the manual's MariaDB. It saves the last value only if it stops in order.
 
+    An eviction is tried after each step, and the old pod is deleted by force as soon as its files are copied.
+    """
+    line = f"habitat-webhook new {PUBLIC_REDIS} -n shop --image registry.example.com --accept-license"
+    client = "kubectl -n shop exec {} -- sh -c 'redis-cli -a \"$REDISCLI_AUTH\" {} 2>/dev/null'"
+    reader.run(f"{line} --storage none | kubectl apply -f -", "kubectl -n shop rollout status deployment/redis")
+    reader.run(*(client.format("deployment/redis", words) for words in ("save", "set key value")))
+    reader.run(f"! {line} --storage 1Gi", f"! {line} --config 'timeout = 1'")
+    reader.words |= {"core/mariadb": PUBLIC_REDIS.rsplit("/", 2)[0], "mariadb": "redis"}
+    reader.save_files(backups.PAGE)
+    reader.follow(_MOVE_PAGE, "Move one pod", 1)
+    name = reader.variables["pod"].removeprefix("pod/")
+    eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": name}}
+    for step in (2, 3, 4, 5):
+        reader.follow(_MOVE_PAGE, "Move one pod", step)
+        status, _ = run.product.cluster.request(
+            "POST", f"/api/v1/namespaces/{run.namespace}/pods/{name}/eviction", eviction
+        )
+        assert status == HTTPStatus.TOO_MANY_REQUESTS, f"an eviction after step {step} got {status}"
+    reader.run('kubectl -n shop delete "$pod"', "sleep 5")
+    assert not reader.run("kubectl -n shop get pods -l app=redis -o name"), "an empty pod has replaced the old one"
+    reader.follow(_MOVE_PAGE, "Move one pod", 6, 7)
+    assert reader.run(client.format("redis-0", "get key")) == "value\n"
+
+
+def _single_server(run: Run, reader: Reader, package: str, write: str, read: str) -> None:
+    """Use the shortest line, delete its pod, and change its password. The commands find the password in `$1`."""
+    name = package.split("/")[1]
+    image, secret = run.product.image(package), f"kubectl -n shop get secret {name}-passwords -o jsonpath="
+    line = f"habitat-webhook new {package} -n shop --image {image} --accept-license"
+    wait = f"kubectl -n shop rollout status statefulset/{name}"
+
+    def client(command: str, password: str) -> str:
+        return reader.run(f"kubectl -n shop exec {name}-0 -- sh -c '{command} 2>&1 || true' sh '{password}'")
+
+    reader.run(f"{line} | kubectl apply -f -", wait)
+    old = reader.run(f"{secret}'{{.data.password}}' | base64 -d")
+    client(write, old)
+    reader.run(f"! {line} --offline --assume-new | kubectl apply -f -", f"{line} | kubectl apply -f -")
+    reader.run(f"kubectl -n shop delete pod {name}-0", wait)
+    assert [client(read, password).split()[-1] == "kept" for password in (old, "", "admin")] == [True, False, False]
+    reader.words["postgresql15"] = name
+    reader.follow(
+        "passwords.md", "Change the password of a single server", 1, *((2,) if package == POSTGRESQL else ()), 3, 4
+    )
+    new = reader.run(f"{secret}'{{.data.password}}' | base64 -d")
+    assert [client(read, password).split()[-1] == "kept" for password in (new, old)] == [True, False]
+
+
+_PSQL = 'PGPASSWORD="$1" psql -w -h postgresql15 -U admin -d postgres -Atc'
+_REDIS_CLI = 'REDISCLI_AUTH="$1" redis-cli -h redis'
+_SINGLE_SERVERS = {
+    "postgresql": (
+        POSTGRESQL,
+        f'{_PSQL} "CREATE SCHEMA kept"',
+        f'{_PSQL} "SET search_path = kept" -c "SELECT current_schema"',
+    ),
+    "redis": (PUBLIC_REDIS, f"{_REDIS_CLI} set key kept", f"{_REDIS_CLI} get key"),
+}
 
 SCENARIOS = [
     procedure("redis/appendonly", _restore_with_appendonly),
@@ -107,4 +156,8 @@ SCENARIOS = [
     procedure("redis/changes", _change_redis),
     procedure("volume", _restore_volume),
     procedure("move-to-volume", _move_to_volume),
+    *(
+        procedure(f"single/{name}", functools.partial(_single_server, package=package, write=write, read=read))
+        for name, (package, write, read) in _SINGLE_SERVERS.items()
+    ),
 ]

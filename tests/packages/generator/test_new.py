@@ -203,7 +203,9 @@ def test_image_is_a_registry_or_complete(argument: str, expected: str, builder: 
 
 
 def test_named_repository_can_follow_a_channel(builder: FakeBuilder) -> None:
-    deployment, _ = generate(builder, "core/redis", "--storage=none", "--image", "ghcr.io/acme", "--repository", "cache")
+    deployment, _ = generate(
+        builder, "core/redis", "--storage=none", "--image", "ghcr.io/acme", "--repository", "cache"
+    )
     deployment["metadata"]["annotations"] = {"habitat.sh/follow": "stable"}
     follows = read_follower(KubeObject(deployment, (), "apps/v1", "Deployment"))
     assert (str(follows.package), follows.image) == ("core/redis", "ghcr.io/acme/cache:8.2.1-20261102120000")

@@ -2,7 +2,16 @@
 
 import pytest
 
-from tests.packages.generator.test_new_existing import ANY_POSTGRESQL, OWN_GROUP, POSTGRESQL, REDIS, WEB, WORKER, api, new
+from tests.packages.generator.test_new_existing import (
+    ANY_POSTGRESQL,
+    OWN_GROUP,
+    POSTGRESQL,
+    REDIS,
+    WEB,
+    WORKER,
+    api,
+    new,
+)
 
 __all__ = ["api", "new"]
 

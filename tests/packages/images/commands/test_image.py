@@ -131,6 +131,6 @@ def test_unusable_settings_of_hab_stop_only_commands_that_need_builder(cli_toml,
     assert f"{setting} in {cli_toml}" in error_of(run(*command))
     assert REDIS in packages_in(run(*command, "--from", origins.folder, "--offline"))
     assert REDIS in packages_in(run(*command, "--from", origins.folder))
-    result = run("new", "core/redis", "--from", origins.folder, "--offline")
+    result = run("new", "core/redis", "--from", origins.folder, "--offline", "--assume-new")
     assert (result.exit_code, "core/redis" in result.stdout) == (0, True)
     assert f"{setting} in {cli_toml}" in result.stderr
