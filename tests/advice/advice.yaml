@@ -19,6 +19,9 @@ changes:
   --accept-license:
     also: Nothing.
     followed: testbed/services/workload.py in every scenario (new)
+  --assume-new:
+    also: Applied to a workload with data, the manifest can erase that data. kubectl refuses its passwords.
+    followed: testbed/services/workload.py in most scenarios (new)
   --bind:
     also: It replaces all binds of the running workload. The service waits for each provider.
     followed: once on nodes
@@ -28,6 +31,9 @@ changes:
   --config:
     also: A setting that the next line omits is removed. `new` refuses one that changes the format of running data.
     followed: testbed/services/edits.py edit/one-to-three
+  --config-from-secret:
+    also: The pods wait for that Secret. A database that exists keeps the password that it has stored.
+    followed: testbed/services/procedures/data.py procedures/public-password
   --group:
     also: New pods of a running leader group cannot join the old ones, so its rollout stalls.
     followed: testbed/services/postgresql_lifecycle.py postgresql/move (new)
@@ -40,7 +46,7 @@ changes:
       once on nodes, and in testbed/services/hazards/postgresql_volumes.py hazards/postgresql-volume/frozen/data-and-var
       (new)
   --name:
-    also: The workload starts empty, under another address. Without --group, it joins a running leader group.
+    also: The workload starts empty, under another address, and in a group of its own if it has data.
     followed: testbed/services/postgresql_lifecycle.py postgresql/move
   --namespace:
     also: If that namespace lacks the workload, it counts as new, and gets every default.
@@ -52,7 +58,7 @@ changes:
     also: A new workload gets no preset, such as a login, and no marker that gives its volume to the service's user.
     followed: once on nodes
   --offline:
-    also: The manifest keeps no passwords, edits, or hooks of a running workload.
+    also: The manifest keeps no edits of a running workload. For one with data, `new` stops.
     followed: testbed/services/workload.py in most scenarios (new)
   --package-hooks:
     also: The public hooks of PostgreSQL never promote a follower. `new` refuses it for a group that has our hooks.
@@ -73,7 +79,7 @@ changes:
     also: It can close the gateway. A database that exists keeps the password that it has stored.
     followed: once on nodes
   --storage:
-    also: It prints a StatefulSet with empty claims, and warns that a Deployment of that name keeps running.
+    also: It prints a StatefulSet with empty claims. With none, a rollout erases the data of a Deployment.
     followed: testbed/services/procedures/data.py procedures/move-to-volume
   --topology: &topology
     also: With leader, the data of one pod replaces that of the others. With standalone, the pods stop sharing theirs.
@@ -451,13 +457,12 @@ advice:
   EventReason.InjectionWarning: [habitat-webhook explain]
   EventReason.HandWrittenSupervisor: [habitat.sh/entrypoint]
   EventReason.SecretNotVerified: [habitat-webhook status]
-  plans/postgresql-11-and-older.toml: [--group, --name, --topology, habitat-webhook new]
-  plans/postgresql.toml: [--group, --name, --topology, habitat-webhook new]
+  plans/postgresql-11-and-older.toml: [--name, --topology, habitat-webhook new]
+  plans/postgresql.toml: [--name, --topology, habitat-webhook new]
   admission/edits._check_topology: [--replicas]
   admission/edits._check_volume: [--keep-var]
   admission/response.cap_warnings: [habitat-webhook inject]
   cli/commands/new.new: [--force, habitat.sh/injection]
-  cli/commands/new._read_existing: [--offline]
   common/objects/owners.Workload: [kubectl rollout restart, kubectl rollout undo]
   controller/certificates/reconciler._check_ours: [--ca-secret, --tls-secret]
   controller/detection/missing_shell.NOTE: [command, habitat.sh/entrypoint, habitat.sh/gateway-auth]
@@ -470,8 +475,7 @@ advice:
   diagnosis/check/checks.call: [--try-in]
   diagnosis/check/dry_run.DryRunResult: [habitat-webhook check]
   diagnosis/cluster/doctor.examine_cluster: [habitat-webhook check]
-  diagnosis/cluster/existing_workload._ServerError: [--offline]
-  diagnosis/cluster/existing_workload._read: [--namespace]
+  diagnosis/cluster/existing_workload._ServerError: [--assume-new, --offline]
   diagnosis/cluster/injection_off._CAUSES: [habitat.sh/injection]
   diagnosis/cluster/installation.read_installation: [--policy, --webhooks, habitat-webhook status]
   diagnosis/cluster/installation._read_settings: [--policy]
@@ -532,7 +536,6 @@ advice:
   inject/gateway._OR_OPEN: [habitat.sh/gateway-auth]
   inject/gateway._conflicts: [habitat.sh/gateway-auth, habitat.sh/gateway-auth-secret]
   inject/indirect_values.find: [habitat.sh/config-update, habitat.sh/shutdown-timeout]
-  inject/lifecycle._check_own_hook: [hab svc unload, habitat.sh/pre-stop-sleep]
   inject/lifecycle._check_handover_time: [habitat.sh/pre-stop-sleep]
   inject/ports._check_listen_port: [habitat.sh/discovery]
   inject/reasons.Reason:
@@ -543,7 +546,7 @@ advice:
   inject/shell._NO_SHELL: [command]
   packages/generator/bind_notes.bind_notes: [--bind]
   packages/generator/bind_notes.discovery_notes: [habitat.sh/discovery]
-  packages/generator/bind_notes._export_notes: [--secret]
+  packages/generator/bind_notes._export_notes: [--config-from-secret]
   packages/generator/bind_notes._cure: [--bind]
   packages/generator/clustered.check_shape: [--clustered, --name, --replicas, --storage]
   packages/generator/clustered.cluster_notes: [--replicas]
@@ -555,46 +558,50 @@ advice:
     [--ready-command, habitat.sh/checks-replication, habitat.sh/stateless]
   packages/generator/data_notes.data_notes: [--storage]
   packages/generator/data_notes.leftover_warnings: [kubectl delete]
-  packages/generator/data_notes._development_note: [--config, --storage]
   packages/generator/data_notes._cluster_notes: [--clustered, --ready-command, --storage]
-  packages/generator/data_notes._better_shape: [--clustered, --replicas, --topology]
+  packages/generator/data_notes.development_cure: [--config]
+  packages/generator/data_notes.better_shape: [--clustered, --replicas, --topology]
   packages/generator/defaults._check_replaceable: [--name, --storage]
-  packages/generator/defaults._with_hooks: [--group, --name, --package-hooks, --topology]
+  packages/generator/defaults._with_hooks: [--name, --package-hooks, --topology]
   packages/generator/downgrades.downgrade_warnings: [--image, --repository]
   packages/generator/flags.workload_options: [--clustered, --keep-var, --name, --replicas, --storage, --topology]
   packages/generator/flags._check_binds: [--bind]
   packages/generator/flags._resolve_image: [--repository]
   packages/generator/flags._QUOTING_ADVICE: [--config]
+  packages/generator/flags.check_stateful_set_name: [--name]
   packages/generator/headless_service.missing_port_notes:
     [--clusterip, --no-recommended, --ready-command, --recommended, --tcp, kubectl create]
   packages/generator/headless_service._AWAIT_PORT: [--ready-command]
+  packages/generator/other_objects._headless_service: [new.habitat.sh/generated]
+  packages/generator/losses.check_known: [--assume-new, --offline]
+  packages/generator/losses._conditions_for_claims: [--config, --config-from-secret, --package-hooks]
+  packages/generator/losses._leader_problems: [--package-hooks, --ready-command, --storage, --topology]
+  packages/generator/losses._split_problems: [--clustered]
+  packages/generator/losses._problems_of_new: [--config-from-secret, --storage]
+  packages/generator/losses._only_copy_problems: [--storage]
   packages/generator/maintenance.maintenance_notes:
-    [--recommended, habitat.sh/leader-fenced-after, habitat.sh/leader-unhealthy-after]
-  packages/generator/notes.all_notes: [--accept-license, --restricted]
-  packages/generator/notes._notes_about_data: [habitat.sh/restart-delay]
+    [--recommended, habitat.sh/leader-fenced-after, habitat.sh/restart-delay]
+  packages/generator/notes.all_notes: [--accept-license, --image, --restricted]
   packages/generator/notes._notes_about_ports: [--config]
   packages/generator/notes._volume_notes: [--cascade, --offline, --storage]
   packages/generator/notes._secret_notes: [--secret]
-  packages/generator/notes._password_setting_notes: [--secret]
-  packages/generator/notes._unknown_group_notes: [--namespace, --package-hooks, --secret]
   packages/generator/notes._reachability_notes: [--config]
+  packages/generator/notes._unread_notes: [--namespace]
   packages/generator/object_edits.keep_object_edits: [kubectl edit]
   packages/generator/own_edits._check_patches: [--ready-command, --replicas, --secret, kubectl edit]
   packages/generator/own_edits._kept_note: [kubectl edit]
   packages/generator/passwords.with_passwords: [habitat.sh/config-map, habitat.sh/config-secret]
   packages/generator/passwords._check_password_volumes: [--secret]
-  packages/generator/passwords._check_password_variables: [habitat.sh/config-from-env]
+  packages/generator/passwords._check_password_variables: [--config-from-secret]
   packages/generator/presets.preset_notes: [--no-recommended, --recommended]
   packages/generator/refusals.refusal_notes: [--ready-command, kubectl apply, kubectl edit]
   packages/generator/refusals.service_address_note: [kubectl apply, kubectl delete]
   packages/generator/resources.request_notes: [--namespace]
   packages/generator/setting_notes.setting_notes: [--config, habitat.sh/config]
-  packages/generator/setting_notes.durability_notes: [--config]
   packages/generator/setting_notes._unused_setting_notes: [--defaults]
   packages/generator/setting_paths.config_flag: [--config]
   packages/generator/settings.with_settings:
-    [--config, habitat.sh/config, habitat.sh/config-from-env, kubectl edit, kubectl rollout undo]
-  packages/generator/supervisor.restart_delay_obstacle: [habitat-webhook image]
+    [--config, --config-from-secret, habitat.sh/config, habitat.sh/config-from-env, kubectl edit, kubectl rollout undo]
   packages/generator/var_folder._keeps_var_of_running: [--keep-var, --no-keep-var, kubectl edit]
   packages/generator/var_folder.var_notes: [--keep-var, --no-keep-var]
   packages/generator/volume_owner.owner_notes: [new.habitat.sh/recommended]

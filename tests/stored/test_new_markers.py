@@ -23,7 +23,7 @@ def again(api, new):
     def again(name, *line, **package):
         text = (SAMPLES / f"new/{name}.yaml").read_text()
         stored = Printed(SimpleNamespace(exit_code=0, stdout=text, stderr="")).apply(api)
-        printed = new(*line, **package)
+        printed = new(*line, has_image=False, **package)
         assert printed.exit_code == 0, printed.notes
         assert (printed.annotations, printed.spec) == (stored.annotations, stored.spec)
         assert printed.objects.keys() == stored.objects.keys()

@@ -110,7 +110,8 @@ def stop_on_signal(
     collector: ProblemCollector,
 ) -> Stop:
     """Return how the launch script stops the service. `obstacle` is what the pod must change to get that script."""
-    if _stops_in_hook(target):
+    # A hook of ours looks like the user's own after an edit, or in a pod that has lost its record.
+    if _stops_in_hook(target) or known_scripts.of_pre_stop_hook(_own_hook(target), None).stop_seconds:
         return Stop()
     return _plan_stop(target, pod_spec, spec, rules, collector, obstacle=obstacle, after_handover=False)
 

@@ -6,9 +6,11 @@ from http import HTTPStatus
 
 from testbed.manual import backups
 from testbed.manual.reader import Reader
+from testbed.releases import LAST_RELEASE
 from testbed.services import containers
 from testbed.services.packages import POSTGRESQL, PUBLIC_REDIS, WEB
 from testbed.services.procedures.setting import procedure, restrict, start_redis
+from testbed.services.product import tree_of
 from testbed.services.scenario import Run
 from testbed.services.workload import REPLICAS, Workload, until
 
@@ -115,27 +117,52 @@ def _move_to_volume(run: Run, reader: Reader) -> None:
 
 
 def _single_server(run: Run, reader: Reader, package: str, write: str, read: str) -> None:
-    """Use the shortest line, delete its pod, and change its password. The commands find the password in `$1`."""
+    """Use the shortest line, delete its pod, and change its password."""
     name = package.split("/")[1]
     image, secret = run.product.image(package), f"kubectl -n shop get secret {name}-passwords -o jsonpath="
     line = f"habitat-webhook new {package} -n shop --image {image} --accept-license"
     wait = f"kubectl -n shop rollout status statefulset/{name}"
 
-    def client(command: str, password: str) -> str:
-        return reader.run(f"kubectl -n shop exec {name}-0 -- sh -c '{command} 2>&1 || true' sh '{password}'")
-
+    client = functools.partial(_client, reader, name)
     reader.run(f"{line} | kubectl apply -f -", wait)
     old = reader.run(f"{secret}'{{.data.password}}' | base64 -d")
     client(write, old)
     reader.run(f"! {line} --offline --assume-new | kubectl apply -f -", f"{line} | kubectl apply -f -")
     reader.run(f"kubectl -n shop delete pod {name}-0", wait)
-    assert [client(read, password).split()[-1] == "kept" for password in (old, "", "admin")] == [True, False, False]
+    assert [client(read, password) == "kept" for password in (old, "", "admin")] == [True, False, False]
     reader.words["postgresql15"] = name
     reader.follow(
         "passwords.md", "Change the password of a single server", 1, *((2,) if package == POSTGRESQL else ()), 3, 4
     )
     new = reader.run(f"{secret}'{{.data.password}}' | base64 -d")
-    assert [client(read, password).split()[-1] == "kept" for password in (new, old)] == [True, False]
+    assert [client(read, password) == "kept" for password in (new, old)] == [True, False]
+
+
+def _public_password(run: Run, reader: Reader) -> None:
+    """Keep a server of the last release, which has the package's password, and then replace that password."""
+    image = run.product.image(POSTGRESQL)
+    options = [POSTGRESQL, f"--namespace={run.namespace}", f"--image={image}", "--accept-license"]
+    run.product.cluster.apply(
+        run.product.run("new", *options, "--storage=1Gi", "--offline", tree=tree_of(LAST_RELEASE))
+    )
+    wait = "kubectl -n shop rollout status statefulset/postgresql15"
+    _, write, read = _SINGLE_SERVERS["postgresql"]
+    reader.run(wait)
+    _client(reader, "postgresql15", write, "admin")
+    assert run.product.attempt("new", *options, "--offline").returncode == 2
+    run.product.cluster.apply(run.product.run("new", *options))
+    assert _client(reader, "postgresql15", read, "admin") == "kept"
+    reader.words = {"core/postgresql15 -n shop --image registry.example.com": " ".join(options[:3])} | reader.words
+    reader.follow("passwords.md", "Change the password of a single server", 1, 2)
+    reader.follow("passwords.md", "Replace a public password")
+    reader.run(wait)
+    logins = [_client(reader, "postgresql15", read, password) for password in (reader.variables["password"], "admin")]
+    assert [login == "kept" for login in logins] == [True, False]
+
+
+def _client(reader: Reader, name: str, command: str, password: str) -> str:
+    """Run a command in the server's pod, with a password in `$1`, and return the last word of its output."""
+    return reader.run(f"kubectl -n shop exec {name}-0 -- sh -c '{command} 2>&1 || true' sh '{password}'").split()[-1]
 
 
 _PSQL = 'PGPASSWORD="$1" psql -w -h postgresql15 -U admin -d postgres -Atc'
@@ -156,6 +183,7 @@ SCENARIOS = [
     procedure("redis/changes", _change_redis),
     procedure("volume", _restore_volume),
     procedure("move-to-volume", _move_to_volume),
+    procedure("public-password", _public_password),
     *(
         procedure(f"single/{name}", functools.partial(_single_server, package=package, write=write, read=read))
         for name, (package, write, read) in _SINGLE_SERVERS.items()

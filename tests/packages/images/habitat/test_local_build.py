@@ -46,7 +46,7 @@ def run_image(*arguments, **environment):
 
 
 def image_in_manifest(*arguments):
-    result = run("new", *arguments, "--offline")
+    result = run("new", *arguments, "--offline", "--assume-new")
     assert result.exit_code == 0, result.stderr
     return parse_yaml_stream(result.stdout)[0]["spec"]["template"]["spec"]["containers"][0]["image"]
 
