@@ -99,10 +99,19 @@ def differences(old: Printed, new: Printed) -> Iterator[str]:
     for line, before in old.items():
         if before["the exit code"] == "0":
             after = new.get(line, {})
-            for field in before | after:
-                if before.get(field) != after.get(field):
+            if after.get("the exit code") != "0":
+                yield f"new {line}: is refused"
+            elif _kind(before) != _kind(after):
+                yield f"new {line}: {_kind(before)} -> {_kind(after)}"
+            else:
+                for field in (field for field in before | after if before.get(field) != after.get(field)):
                     was, now = (fields.get(field, "absent")[:_MAX_SHOWN] for fields in (before, after))
                     yield f"new {line}: {field}: {was} -> {now}"
+
+
+def _kind(fields: dict[str, str]) -> str:
+    """Return the kind of the workload, which is the first object."""
+    return next(field.partition("/")[0] for field in fields if field.endswith(" kind"))
 
 
 def write(results: Printed) -> None:

@@ -17,3 +17,29 @@ manifests:
     upgrade-note: or a `shutdown-timeout` for a `run` hook without `exec`
   - difference: '* metadata namespace: "shop" -> absent'
     upgrade-note: it names a namespace only with `--namespace`
+  - difference: '*: Deployment -> StatefulSet'
+    upgrade-note: Add `--storage none`, or write `statefulset/NAME` in the script.
+  - difference: '* --topology=leader*: is refused'
+    upgrade-note: such as a leader group without `--ready-command`
+  - difference: 'new core/* --replicas=3*: is refused'
+    upgrade-note: a script creates a workload that would lose data
+  - difference: 'new core/* --clustered*: is refused'
+    upgrade-note: a script creates a workload that would lose data
+  - difference: '*: NetworkPolicy/*: absent -> *'
+    upgrade-note: a script creates etcd, Consul, or Elasticsearch for clients in other namespaces
+  - difference: '*: Secret/* type: absent -> *'
+    upgrade-note: A generated Secret has a `type` of its own
+  - difference: '* --storage=1Gi*: Secret/*: absent -> *'
+    upgrade-note: A new single Redis, PostgreSQL, MariaDB, or Grafana gets a generated password.
+  - difference: '* --storage=1Gi*: * habitat.sh/config-secret: absent -> *'
+    upgrade-note: A new single Redis, PostgreSQL, MariaDB, or Grafana gets a generated password.
+  - difference: '* --storage=1Gi*: * env *: absent -> *'
+    upgrade-note: A new single Redis, PostgreSQL, MariaDB, or Grafana gets a generated password.
+  - difference: 'new core/mariadb/*: absent -> *'
+    upgrade-note: A new single Redis, PostgreSQL, MariaDB, or Grafana gets a generated password.
+  - difference: 'new core/redis/* habitat.sh/leader-unhealthy-after: "25" -> absent'
+    upgrade-note: Redis no longer gets `habitat.sh/leader-unhealthy-after`
+  - difference: 'new core/redis/* readinessProbe exec command: *'
+    upgrade-note: corrects the readiness command
+  - difference: 'new core/vault/* capabilities add: absent -> *'
+    upgrade-note: Vault gets the capability `IPC_LOCK`

@@ -228,6 +228,8 @@ class Plan(_Table, frozen=True, kw_only=True):
     """Whether the service keeps the privileges of a pod that starts as root. It turns off the warnings about those."""
     must_own_data: bool = False
     """Whether its hooks fail on a volume that belongs to root. Other known plans get no marker for that."""
+    is_untried: bool = False
+    """Whether it is not known if they do. It then gets that marker, as an unknown package does."""
     development_mode: str = ""
     """The boolean setting with which the service keeps its data in memory, and listens on all addresses."""
     production_capability: str = ""

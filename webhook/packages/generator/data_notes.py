@@ -52,7 +52,7 @@ def data_notes(description: Description, workload: WorkloadOptions, running: Sto
     elif workload.plan.cluster and workload.plan.cluster.defect:
         return  # `clustered` names the defect.
     elif workload.replicas > 1 and (has_data or workload.storage):
-        way = way_to_other_members(description, workload)
+        way = _way_to_other_members(description, workload)
         condition = f", unless they share it through {escape_controls(way)}" if way else ""
         merge = ". Merge their data first, because only one copy stays" if running and running.replicas > 1 else ""
         yield (
@@ -96,7 +96,7 @@ def _cluster_notes(description: Description, workload: WorkloadOptions) -> Itera
         yield f"{description.package} does not cluster itself, so each pod has other data: remove --clustered ({_PAGE})"
     elif workload.is_known_cluster:
         return
-    elif (way := way_to_other_members(description, workload)) or description.hooks is None or workload.replicas == 1:
+    elif (way := _way_to_other_members(description, workload)) or description.hooks is None or workload.replicas == 1:
         hint = f", and may do so through {escape_controls(way)}" if way else ""
         yield (
             f"the service has to find the other members by their names, which are in ${MEMBERS_VARIABLE}{hint}. Its "
@@ -111,7 +111,7 @@ def _cluster_notes(description: Description, workload: WorkloadOptions) -> Itera
         )
 
 
-def way_to_other_members(description: Description, workload: WorkloadOptions) -> str:
+def _way_to_other_members(description: Description, workload: WorkloadOptions) -> str:
     """Return the file, the setting, or the bind through which the members may find each other, or ""."""
     if workload.database:
         return ""

@@ -15,7 +15,6 @@ from webhook.packages.generator.data_notes import (
     development_cure,
     development_problem,
     joins_group,
-    way_to_other_members,
 )
 from webhook.packages.generator.existing import Existing, StoredWorkload
 from webhook.packages.generator.model import WorkloadOptions
@@ -96,13 +95,12 @@ def _leader_problems(description: Description, workload: WorkloadOptions, existi
 def _split_problems(description: Description, workload: WorkloadOptions, running: StoredWorkload) -> Iterator[str]:
     """Yield a problem if the pods of a known plan would be separate servers behind one Service."""
     cluster, package = workload.plan.cluster, description.package
-    if (running.replicas > 1 and running) or workload.is_known_cluster or not workload.plan.has_data:
+    if (running and running.replicas > 1) or workload.is_known_cluster:
         return
     if cluster and cluster.defect and (workload.replicas > 1 or (workload.leader and not running.is_leader_group)):
         yield f"{package} does not work in this shape: {cluster.defect}. Use --clustered instead ({_SHAPES})"
-    is_separate = not (
-        cluster or (workload.leader and workload.database) or way_to_other_members(description, workload)
-    )
+    # Other packages may share a database, or find each other in a way that the plan does not show.
+    is_separate = not workload.leader if workload.database else bool(workload.plan.login.passwords)
     if is_separate and workload.replicas > 1 and not workload.declines_storage:
         remove = "Remove --clustered, and use" if workload.cluster else "Use"
         yield (

@@ -21,7 +21,7 @@ _LINK = f"{DOCS_URL}/data-volumes.md#hooks-that-must-own-their-directories"
 def prepares_volume(description: Description, workload: WorkloadOptions, existing: Existing) -> bool:
     """Add the marker only together with a new volume or a new mount, so that it never causes a rollout."""
     running = existing.workload
-    is_tried = workload.plan is not UNKNOWN_PLAN and not workload.plan.must_own_data
+    is_tried = workload.plan is not UNKNOWN_PLAN and not (workload.plan.must_own_data or workload.plan.is_untried)
     if is_tried or workload.declines_recommended or not workload.storage:
         return False
     if running.has_recommended:
