@@ -157,9 +157,6 @@ changes:
     followed: >-
       once on nodes, and in testbed/services/availability.py availability/public-redis/node-dies (new), as `new` prints
       it
-  habitat.sh/leader-unhealthy-after:
-    also: A leader that is only slow to become Ready is replaced, too.
-    followed: once on nodes, and in testbed/services/hazards/redis_volumes.py hazards/redis-volume/read-only/new (new)
   habitat.sh/license:
     also: Nothing.
     followed: once on nodes, and in testbed/services/workload.py in every scenario (new)
@@ -261,11 +258,6 @@ changes:
     also: The copy joins the ring, and gets the traffic of the pod's Services. It names the same claims as the pod.
     followed: once on nodes
   --tls-secret: *certificates
-  hab svc unload:
-    also: >-
-      The service stops while its pod may still be in Services, unless the hook sleeps first. Without the name of the
-      package, the command fails, but the warning ends.
-    followed: once on nodes, and in testbed/services/stopping.py stop/own-hook (new)
   habitat-webhook ring prune:
     also: It deletes the ring's key and token. It keeps a ring that has pods, or a record of data on claims.
     followed: testbed/services/procedures/keys.py procedures/keys/move
@@ -572,7 +564,6 @@ advice:
   packages/generator/headless_service.missing_port_notes:
     [--clusterip, --no-recommended, --ready-command, --recommended, --tcp, kubectl create]
   packages/generator/headless_service._AWAIT_PORT: [--ready-command]
-  packages/generator/other_objects._headless_service: [new.habitat.sh/generated]
   packages/generator/losses.check_known: [--assume-new, --offline]
   packages/generator/losses._conditions_for_claims: [--config, --config-from-secret, --package-hooks]
   packages/generator/losses._leader_problems: [--package-hooks, --ready-command, --storage, --topology]

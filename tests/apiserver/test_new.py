@@ -22,14 +22,15 @@ def builder(monkeypatch: pytest.MonkeyPatch) -> Iterator[FakeBuilder]:
 
 def new(installed: Installed, builder: FakeBuilder, namespace: str, *options: str) -> Result:
     kubeconfig = installed.cluster.kubeconfig
-    result = run("new", "core/redis", "-n", namespace, "--kubeconfig", kubeconfig, *options, HAB_BLDR_URL=builder.url)
+    line = ("core/redis", "--image=registry.example.com", "-n", namespace, "--kubeconfig", kubeconfig, *options)
+    result = run("new", *line, HAB_BLDR_URL=builder.url)
     assert result.exit_code == 0, result.stderr
     return result
 
 
 def test_manifest_runs_as_it_is(installed: Installed, builder: FakeBuilder) -> None:
     with installed.namespace() as namespace:
-        flags = ("--topology", "leader", "--accept-license")
+        flags = ("--topology", "leader", "--accept-license", "--storage=none")
         result = new(installed, builder, namespace, *flags)
         assert ["the Secret redis-passwords" in note for note in result.stderr.splitlines()] == [True]
         installed.cluster.apply(result.stdout)
@@ -44,7 +45,10 @@ def test_manifest_runs_as_it_is(installed: Installed, builder: FakeBuilder) -> N
                 "use `kubectl edit` to change that\n"
             )
         assert new(installed, builder, namespace, *flags).output == expected
-        assert "of Deployment/redis" in new(installed, builder, namespace, *flags, "--name", "cache").stderr
+        assert (
+            "of Deployment/redis"
+            in new(installed, builder, namespace, *flags, "--name=cache", "--group=default").stderr
+        )
 
 
 def test_new_says_what_the_namespace_lacks(installed: Installed, builder: FakeBuilder) -> None:
@@ -61,6 +65,18 @@ def test_restricted_namespace(installed: Installed, builder: FakeBuilder) -> Non
         assert "add --restricted" in new(installed, builder, namespace, "--accept-license").stderr
         result = new(installed, builder, namespace, "--accept-license", "--restricted")
         (note,) = result.stderr.splitlines()
-        assert note.startswith("note: core/redis keeps data")
+        assert "the Secret redis-passwords" in note
         installed.cluster.apply(result.stdout)
         assert len(wait_for_pods(installed.cluster, namespace, 1)) == 1
+
+
+def test_apply_never_replaces_a_generated_password(installed: Installed, builder: FakeBuilder) -> None:
+    cluster = installed.cluster
+    with installed.namespace() as namespace:
+        first, second = (new(installed, builder, namespace, "--offline", "--assume-new").stdout for _ in range(2))
+        for flags in ((), (), ("--server-side", "--force-conflicts")):
+            cluster.kubectl("apply", "--validate=false", *flags, "-f", "-", input=first)
+            stored = cluster.get("secret", "redis-passwords", "-n", namespace)["data"]
+            with pytest.raises(Exception, match="field is immutable"):
+                cluster.kubectl("apply", "--validate=false", *flags, "-f", "-", input=second)
+            assert cluster.get("secret", "redis-passwords", "-n", namespace)["data"] == stored

@@ -7,7 +7,9 @@ facts:
     upgrade-note: Remove the flag. Its times are now the defaults.
   - difference: "command habitat-webhook controller: --lease-* defaults to *"
     upgrade-note: are now 10, 7, and 1 seconds
-behavior: []
+behavior:
+  - difference: 'new *: the images of Deployment redis: * -> nothing*'
+    upgrade-note: Add `--storage none`, or write `statefulset/NAME` in the script.
 manifests:
   - difference: '* annotations habitat.sh/gateway-auth: "managed" -> absent'
     upgrade-note: "`new` no longer prints `gateway-auth: managed`"

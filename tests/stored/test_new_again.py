@@ -175,7 +175,10 @@ def test_new_hooks_arrive_by_a_rollout_and_leave_the_old_ones(owner, name):
 
 @pytest.mark.parametrize(("name", "flags"), [("redis", ()), ("postgresql13", ("--package-hooks",))])
 def test_stateful_set_that_was_deleted_without_its_pods_comes_back_the_same(owner, name, flags):
-    owner.new(*LINES[name], *flags)
+    spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    claim = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": f"data-{name}-0"}, "spec": spec}
+    owner.create(claim)  # Only a group that has data may still have the package's hooks.
+    owner.new(*LINES[name], "--assume-new", *flags)
     owner.cluster.wait("a pod", lambda: owner.cluster.get("pods", "-n", owner.namespace)["items"])
     before = owner.template, owner.in_force()
     owner.kubectl("delete", "statefulset", name, "--cascade=orphan")
