@@ -607,4 +607,4 @@ advice:
   rings/reporting/health_findings.describe_bind: [habitat.sh/bind]
   rings/reporting/node_findings.describe_node: [kubectl describe]
   rings/reporting/node_findings._evictions: [--force, kubectl delete]
-  rings/reporting/outages.Outage: [--to, habitat-webhook switchover]
+  rings/reporting/outages.Outage: [--force, --to, habitat-webhook switchover]

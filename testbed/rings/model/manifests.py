@@ -16,7 +16,7 @@ from webhook.inject.lifecycle import DEFAULT_GRACE_SECONDS
 from webhook.inject.membership import FENCED_AFTER_LABEL, UNHEALTHY_AFTER_LABEL
 from webhook.packages.generator.existing import Existing
 from webhook.packages.generator.flags import workload_options
-from webhook.packages.generator.generate import generate
+from webhook.packages.generator.generate import render
 from webhook.packages.images.habitat.description import Description
 from webhook.packages.images.habitat.ports import Port
 from webhook.packages.images.habitat.release import Package, Release
@@ -65,7 +65,7 @@ class Manifests:
 def manifests(
     ident: str, *, replicas: int, elects_leader: bool, has_claims: bool, ready_command: bool, stateless: bool
 ) -> Manifests:
-    """Return the result of a line with these flags. A known plan brings its own way to check readiness."""
+    """Return the result of a line with these flags, even of one that `new` accepts only for a running workload."""
     origin, name, version = ident.split("/")
     description = Description(
         package=Package(origin, name),
@@ -96,7 +96,7 @@ def manifests(
         var_flag=None,
         binds=(),
     )
-    workload, *others = generate(description, flags, Existing(), lambda _: {}).documents
+    workload, *others = render(description, flags, Existing()).documents
     pod = {"apiVersion": "v1", "kind": "Pod", **workload["spec"]["template"]}
     if stateless:
         pod["metadata"]["annotations"][PREFIX + "stateless"] = "true"

@@ -23,8 +23,10 @@ from testbed.services.workload import LEADER, REPLICAS, Workload, host_volumes, 
 
 FAILOVER_SECONDS, LOAD_SECONDS, KEYS = 90, 120, 1200
 STALL_SECONDS, WAITING_CLIENTS = 55, 20
+ARRIVAL_SECONDS = 90
+"""The user reads `status` after this time, when the followers have given up a frozen leader."""
 UNHEALTHY_AFTER = "habitat.sh/leader-unhealthy-after"
-_ADVICE = re.compile(r"habitat-webhook\s+(switchover\s+\S+\s+-n\s+\S+\s+--to\s+\S+)")
+_ADVICE = re.compile(r"habitat-webhook\s+(switchover\s+\S+\s+-n\s+\S+\s+--to\s+\S+(?:\s+--force)?)")
 _SLOW_LOADING = f"0\\nkey-load-delay {LOAD_SECONDS * 1_000_000 // KEYS}\\nloading-process-events-interval-bytes 1024"
 """The value of a setting, followed by two lines with which Redis' own tests slow down its loading (src/config.c)."""
 
@@ -69,6 +71,8 @@ def _broken_leader(run: Run, fault: Fault, *, is_annotated: bool) -> None:
         with fault(volume):
             began = time.time()
             if not is_annotated:
+                time.sleep(ARRIVAL_SECONDS)
+                began = time.time()
                 found = until("a command", lambda: _ADVICE.search(run.status().stdout), 60, 5 * POLL_SECONDS)
                 run.save_status(run.scenario.name, began)
                 run.product.run(*found[1].split())

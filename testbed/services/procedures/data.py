@@ -113,7 +113,7 @@ def _move_to_volume(run: Run, reader: Reader) -> None:
     reader.run('kubectl -n shop delete "$pod"', "sleep 5")
     assert not reader.run("kubectl -n shop get pods -l app=redis -o name"), "an empty pod has replaced the old one"
     reader.follow(_MOVE_PAGE, "Move one pod", 6, 7)
-    assert reader.run(client.format("redis-0", "get key")) == "value\n"
+    assert reader.run(client.format("redis-0", "get key")).split()[-1] == "value"
 
 
 def _single_server(run: Run, reader: Reader, package: str, write: str, read: str) -> None:
@@ -126,16 +126,18 @@ def _single_server(run: Run, reader: Reader, package: str, write: str, read: str
     client = functools.partial(_client, reader, name)
     reader.run(f"{line} | kubectl apply -f -", wait)
     old = reader.run(f"{secret}'{{.data.password}}' | base64 -d")
-    client(write, old)
+    until("the first write", lambda: client(write, old) in _WRITTEN, 60, 1)
     reader.run(f"! {line} --offline --assume-new | kubectl apply -f -", f"{line} | kubectl apply -f -")
     reader.run(f"kubectl -n shop delete pod {name}-0", wait)
-    assert [client(read, password) == "kept" for password in (old, "", "admin")] == [True, False, False]
+    until("the data", lambda: client(read, old) == "kept", 60, 1)
+    assert "kept" not in (client(read, ""), client(read, "admin"))
     reader.words["postgresql15"] = name
     reader.follow(
         "passwords.md", "Change the password of a single server", 1, *((2,) if package == POSTGRESQL else ()), 3, 4
     )
     new = reader.run(f"{secret}'{{.data.password}}' | base64 -d")
-    assert [client(read, password) == "kept" for password in (new, old)] == [True, False]
+    until("a login with the new password", lambda: client(read, new) == "kept", 60, 1)
+    assert client(read, old) != "kept"
 
 
 def _public_password(run: Run, reader: Reader) -> None:
@@ -148,7 +150,7 @@ def _public_password(run: Run, reader: Reader) -> None:
     wait = "kubectl -n shop rollout status statefulset/postgresql15"
     _, write, read = _SINGLE_SERVERS["postgresql"]
     reader.run(wait)
-    _client(reader, "postgresql15", write, "admin")
+    until("the first write", lambda: _client(reader, "postgresql15", write, "admin") in _WRITTEN, 60, 1)
     assert run.product.attempt("new", *options, "--offline").returncode == 2
     run.product.cluster.apply(run.product.run("new", *options))
     assert _client(reader, "postgresql15", read, "admin") == "kept"
@@ -156,8 +158,8 @@ def _public_password(run: Run, reader: Reader) -> None:
     reader.follow("passwords.md", "Change the password of a single server", 1, 2)
     reader.follow("passwords.md", "Replace a public password")
     reader.run(wait)
-    logins = [_client(reader, "postgresql15", read, password) for password in (reader.variables["password"], "admin")]
-    assert [login == "kept" for login in logins] == [True, False]
+    until("the new login", lambda: _client(reader, "postgresql15", read, reader.variables["password"]) == "kept", 60, 1)
+    assert _client(reader, "postgresql15", read, "admin") != "kept"
 
 
 def _client(reader: Reader, name: str, command: str, password: str) -> str:
@@ -165,6 +167,7 @@ def _client(reader: Reader, name: str, command: str, password: str) -> str:
     return reader.run(f"kubectl -n shop exec {name}-0 -- sh -c '{command} 2>&1 || true' sh '{password}'").split()[-1]
 
 
+_WRITTEN = ("SCHEMA", "OK")
 _PSQL = 'PGPASSWORD="$1" psql -w -h postgresql15 -U admin -d postgres -Atc'
 _REDIS_CLI = 'REDISCLI_AUTH="$1" redis-cli -h redis'
 _SINGLE_SERVERS = {

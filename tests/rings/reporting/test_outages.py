@@ -261,3 +261,17 @@ def test_switchover_is_advised_for_a_leader_that_runs_and_is_not_ready(leader, f
     record = replace(REPLICAS, in_sync=(COPY, Copy.of(pods[1], "", 0, NOW - 3600)), phase=Phase.LEADING)
     (outage,) = find_outages(pods, lambda _: {"web.default": record}, lambda _: {}, NOW + 100)
     assert outage.describe("shop").advice.endswith(" -n shop --to web-1") == is_advised
+
+
+@pytest.mark.parametrize(
+    ("follower", "ending"),
+    [(READY, "--to {}"), (FAILED | {"unready_since": NOW + 50}, "--to {} --force"), (FAILED, None)],
+    ids=["Ready", "has given up its leader", "fails at the same time"],
+)
+def test_leader_that_fails_alone_gets_the_switchover_that_works(follower, ending):
+    pods = [numbered_pod(n, has_leader_topology=True, **fields) for n, fields in enumerate((LEADS | FAILED, follower))]
+    copies = tuple(Copy.of(pod, "", 0, NOW - 3600) for pod in pods)
+    record = replace(REPLICAS, leader=copies[0], in_sync=copies, phase=Phase.LEADING)
+    [outage] = find_outages(pods, lambda _: {"web.default": record}, lambda _: {}, NOW + 100)
+    advice = outage.describe(None).advice
+    assert advice.endswith(ending.format(pods[1].name)) if ending else "switchover" not in advice

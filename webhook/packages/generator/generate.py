@@ -37,7 +37,7 @@ class Manifest:
 def generate(description: Description, flags: WorkloadOptions, existing: Existing, read: ReadObjects) -> Manifest:
     """Return the manifest. Raises CommandError if it would harm the running workload."""
     if existing.namespace:
-        _, *others = _render(description, flags, existing).documents
+        _, *others = render(description, flags, existing).documents
         existing = replace(existing, objects=read([(other["kind"], other["metadata"]["name"]) for other in others]))
     if existing.namespace and not flags.namespace:
         portable = replace(existing, limited_resources=existing.limited_anywhere)
@@ -47,14 +47,15 @@ def generate(description: Description, flags: WorkloadOptions, existing: Existin
             flags = replace(flags, namespace=existing.namespace)
         else:
             existing = portable
-    manifest = _render(description, flags, existing)
+    manifest = render(description, flags, existing)
     documents = manifest.documents
     check_manifest(manifest.description, manifest.workload, existing, documents[0])
     changes = change_notes(documents, manifest.workload, existing)
     return replace(manifest, edit_notes=[*changes, *manifest.edit_notes])
 
 
-def _render(description: Description, flags: WorkloadOptions, existing: Existing) -> Manifest:
+def render(description: Description, flags: WorkloadOptions, existing: Existing) -> Manifest:
+    """Return the manifest, whatever it may lose."""
     description, workload = complete(description, flags, existing)
     text, notes = keep_own_edits(render_manifest(description, workload), description, workload, existing.workload)
     text, object_notes = keep_object_edits(text, workload, existing)
@@ -66,4 +67,4 @@ def _depends_on(existing: Existing, description: Description, flags: WorkloadOpt
     if flags.has_state:
         is_in_use = existing.workload or existing.orphaned_claim or existing.secret.type or existing.service != {}
         return bool(is_in_use) or existing.may_exist_elsewhere
-    return _render(description, flags, existing).text != _render(description, flags, Existing()).text
+    return render(description, flags, existing).text != render(description, flags, Existing()).text

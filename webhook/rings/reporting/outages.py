@@ -37,6 +37,9 @@ REPLACEMENT_SECONDS = OUTAGE_SECONDS
 FIRST_START_SECONDS = 300.0
 """Other new pods get this long to be scheduled, to pull their image, and to start."""
 
+_OUTLAST_SECONDS = 20.0
+"""A follower of Redis gives up a silent leader after 60 seconds (`repl-timeout`), and one that restarts at once."""
+
 
 class Symptom(Enum):
     """What keeps a group from serving, as the value of a metric's label and as a clause."""
@@ -83,9 +86,12 @@ class Outage:
         if (pod := self.successor) is None:
             return ""
         move = command("habitat-webhook switchover {} -n {} --to {}", pod.workload.argument, pod.namespace, pod.name)
+        cure = f"hand over to a follower that is in sync: {move}"
+        if not pod.ready:
+            cure = f"repair it, or let a follower lead without the writes that it lacks: {move} --force"
         return (
             f"{RingCode.NOT_SERVING.advice} If the fault is that of the leader alone, such as a volume that refuses "
-            f"writes, hand over to a follower that is in sync: {move}"
+            f"writes, {cure}"
         )
 
 
@@ -183,13 +189,24 @@ def _find_outage(
 
 
 def _successor(symptom: Symptom, members: Sequence[RingPod], record: Record) -> RingPod | None:
-    """Return a Ready follower in sync, if the controller keeps a leader that runs and is not Ready."""
+    """Return a follower in sync, if the controller keeps a leader that runs and is not Ready."""
     leader = next((pod for pod in members if pod.leader_label), None)
-    if symptom is not Symptom.LEADER_NOT_READY or record.phase is not Phase.LEADING or not leader or not record.leader:
+    if symptom is Symptom.NO_FOLLOWER or record.phase is not Phase.LEADING or not leader or not record.leader:
         return None
     is_kept = shows_container_of(leader, record.leader) and leader.live and not (leader.ready or leader.node_lost)
-    followers = (pod for pod in members if pod.namespace == leader.namespace and is_ready_copy(pod, record))
-    return next(followers, None) if is_kept and leader.controller_picks_leader else None
+    if not (is_kept and leader.controller_picks_leader):
+        return None
+    followers = [pod for pod in members if pod.namespace == leader.namespace]
+    if symptom is Symptom.NO_READY_POD:
+        return next((pod for pod in followers if _has_outlasted(pod, leader, record)), None)
+    return next((pod for pod in followers if is_ready_copy(pod, record)), None)
+
+
+def _has_outlasted(follower: RingPod, leader: RingPod, record: Record) -> bool:
+    """Return whether a follower in sync has stayed Ready long enough to show that only its leader has failed."""
+    is_in_sync = follower.live and any(shows_container_of(follower, copy) for copy in record.in_sync)
+    seconds = (follower.unready_since or 0.0) - (leader.unready_since or math.inf)
+    return is_in_sync and not follower.node_lost and seconds >= _OUTLAST_SECONDS
 
 
 def needs_leader(pods: Sequence[RingPod], record: Record) -> bool:
