@@ -55,7 +55,12 @@ def run_script() -> str:
 
 
 @pytest.fixture
-def supervisor(tmp_path: Path, run_script: str) -> Iterator[int]:
+def argument() -> str:
+    return "acme/web/1.0"
+
+
+@pytest.fixture
+def supervisor(tmp_path: Path, run_script: str, argument: str) -> Iterator[int]:
     """Start the processes of a container whose /hab is `tmp_path`, and yield the id of its Supervisor."""
     write(tmp_path / "hab-sup", "#!/bin/sh\nread -r _ <>fifo\n")
     write(tmp_path / "run", f"echo $$ >service-pid; {run_script}")
@@ -63,7 +68,9 @@ def supervisor(tmp_path: Path, run_script: str) -> Iterator[int]:
     write(tmp_path / "sup/default/specs/web.spec", "")
     write(tmp_path / "pkgs/acme/web/1/2/SHUTDOWN_SIGNAL", "USR1\n")
     os.mkfifo(tmp_path / "fifo")
-    with subprocess.Popen([sys.executable, "-ISc", LAUNCHER], cwd=tmp_path, stdout=subprocess.PIPE) as launcher:
+    with subprocess.Popen(
+        [sys.executable, "-ISc", LAUNCHER, argument], cwd=tmp_path, stdout=subprocess.PIPE
+    ) as launcher:
         pids = list(map(int, launcher.stdout.readline().split()))
         write(tmp_path / "launcher/PID", str(launcher.pid))
         wait_for("the service", (tmp_path / "started").exists)
@@ -120,6 +127,14 @@ def test_spec_of_another_service_is_kept_for_the_next_container(tmp_path: Path) 
     write(specs / "agent.spec", "loaded by hand")
     run_hook(SHELLS[0], tmp_path, UNLOADS, grace=4)
     assert {file.name: file.read_text() for file in specs.iterdir()} == {"agent.spec": "loaded by hand"}
+
+
+@pytest.mark.parametrize("argument", ["--config-from=/etc/web", "acme/web2"])
+@pytest.mark.usefixtures("supervisor")
+@needs_proc
+def test_own_spec_is_kept_if_no_argument_would_load_the_service_again(tmp_path: Path) -> None:
+    run_hook(SHELLS[-1], tmp_path, UNLOADS)
+    assert [file.name for file in (tmp_path / "sup/default/specs").iterdir()] == ["web.spec"]
 
 
 @pytest.mark.parametrize("shell", SHELLS, ids=" ".join)
@@ -192,7 +207,9 @@ def container(request, tmp_path: Path) -> Iterator[subprocess.Popen]:
     command = ["env", "--default-signal", f"PATH={tmp_path}/bin:{os.environ['PATH']}", *request.param]
     with (
         (tmp_path / "log").open("w") as log,
-        subprocess.Popen([*command, "launch", "run", "a b"], cwd=tmp_path, stderr=log, process_group=0) as process,
+        subprocess.Popen(
+            [*command, "launch", "run", "a b"], cwd=tmp_path, stdout=subprocess.PIPE, stderr=log, process_group=0
+        ) as process,
     ):
         wait_for("the service", lambda: (tmp_path / "started").exists() and (tmp_path / "log").read_text())
         yield process
@@ -215,4 +232,11 @@ def test_launch_script_stops_the_service_before_the_launcher(container: subproce
 @needs_proc
 def test_launch_script_exits_with_the_code_of_the_launcher(container: subprocess.Popen, tmp_path: Path) -> None:
     os.killpg(int((tmp_path / "service-pid").read_text()), signal.SIGKILL)
-    assert container.wait(30) == 86
+    container.communicate(timeout=30)  # No process may keep the output open.
+    assert container.returncode == 86
+
+
+@needs_proc
+def test_launch_script_ends_if_a_wrapper_signals_its_process_group(container: subprocess.Popen) -> None:
+    os.killpg(container.pid, signal.SIGTERM)
+    assert container.wait(30) == 0

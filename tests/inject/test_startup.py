@@ -229,6 +229,7 @@ TUNNEL = {"name": "tunnel", "image": "i"}
         pytest.param([("0" * 24 + "01000000", 8080)], [], [], {}, False, id="loopback in IPv6"),
         pytest.param([("0" * 16 + "FFFF0000" + LOCAL, 8080)], [], [], {}, False, id="mapped loopback"),
         pytest.param([(LOCAL, 8080)], [], [TUNNEL], {}, True, id="loopback beside a tunnel"),
+        pytest.param([(LOCAL, 8080)], [], [TUNNEL | {"restartPolicy": "Always"}], {}, True, id="native sidecar"),
         pytest.param([], [], [TUNNEL], {}, False, id="only a tunnel"),
         pytest.param([(ANY, 15006), (LOCAL, 15000)], [], [], {}, False, id="only a mesh"),
         pytest.param([(ANY, 15006), (LOCAL, 8080)], [], [], {}, True, id="loopback behind a mesh"),
@@ -248,7 +249,8 @@ def test_script_never_passes_before_other_pods_can_reach_a_port(
             ]
             (tmp_path / f"{table}{suffix}").write_text("sl local_address rem_address st\n" + "".join(rows))
     pod = a_pod(with_redis(container="app", **options), ports=[HTTP])
-    pod["spec"]["containers"] += neighbors
+    for neighbor in neighbors:
+        pod["spec"].setdefault("initContainers" if "restartPolicy" in neighbor else "containers", []).append(neighbor)
     text = probe_of(pod)["exec"]["command"][-1].replace("/hab/svc/redis/PID", str(service.file))
     result = subprocess.run([*service.shell, "-c", text.replace("/proc/net", str(tmp_path))], capture_output=True)
     assert (result.returncode, b"no port that other pods can reach" in result.stdout) == (not is_ready, not is_ready)

@@ -91,7 +91,7 @@ def test_injection_stays_current_after_another_injector(case: Case) -> None:
         pod = copy.deepcopy(once)
         change(pod)
         again = inject(pod)
-        if name == "a container in front" and NOT_FORWARDED in json.dumps(pod["spec"]):
+        if name in ("a container in front", "a native sidecar in front") and NOT_FORWARDED in json.dumps(pod["spec"]):
             # That container may be a tunnel, so a port on loopback now counts. Nothing else may change.
             expected = json.loads(json.dumps(pod["spec"]).replace(NOT_FORWARDED, " forwarded=1\\n"))
             pod = apply(pod, again.operations)

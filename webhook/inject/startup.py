@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 from webhook.common.findings.apply_warnings import ApplyWarning
 from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.keys import PREFIX
-from webhook.common.objects.raw import mapping, sequence
+from webhook.common.objects.raw import mapping, running_containers, sequence
 from webhook.common.text import list_names, quote_value
 from webhook.inject.annotations.context import POD
 from webhook.inject.annotations.problems import ProblemCollector
@@ -93,7 +93,7 @@ def plan(
 
 def _any_port_step(pod: Mapping[str, Any], target: Target, spec: SupervisorSpec, declared: Sequence[int]) -> str:
     """Return the commands that require a port which other pods can reach. An unknown container may be a tunnel."""
-    neighbors = (other.get("name") for other in sequence(mapping(pod, "spec"), "containers"))
+    neighbors = (other.get("name") for other in running_containers(mapping(pod, "spec")))
     return _CHECK_ANY_PORT.render(
         supervisor=_pattern(_supervisor_ports(spec)),
         proxy=_pattern(port for port in PROXY_PORTS if port not in declared),

@@ -20,7 +20,7 @@ spec:
         habitat.sh/service: web
         habitat.sh/license: accept-no-persist
         habitat.sh/peer: "10.0.0.7, bastion.example.com:9638"
-        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"48a74dc623a845f4","added":{"args":["--peer=10.0.0.7","--peer=bastion.example.com:9638","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HAB_LICENSE"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"labels":["habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle"],"sums":{"env":[798631208,2645908018,2862805618,2295655486,1087750075,2507484197,2225209023],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2484299050,821479608],"startupProbe":[986938903,4174605796],"livenessProbe":[619218708,1012835923],"lifecycle":[2203268978],"labels":[1199329878,1052860110,2511422538]},"scripts":{"1317893303":{"checksProcess":true},"3254215990":{"sleepSeconds":2,"stopSeconds":30}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"48a74dc623a845f4","added":{"args":["--peer=10.0.0.7","--peer=bastion.example.com:9638","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HAB_LICENSE"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"labels":["habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle"],"sums":{"env":[798631208,2645908018,2862805618,2295655486,1087750075,2507484197,2225209023],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2484299050,821479608],"startupProbe":[986938903,4174605796],"livenessProbe":[619218708,1012835923],"lifecycle":[3433290045],"labels":[1199329878,1052860110,2511422538]},"scripts":{"1317893303":{"checksProcess":true},"3514371429":{"sleepSeconds":2,"stopSeconds":30}}}'
     spec:
       containers:
         - name: web
@@ -149,14 +149,17 @@ spec:
                       done
                     }
                     any() { for each; do kill -0 $each && return; done; false; }
+                    loaded() { [ -e $spec ] && kill -0 $launcher; }
                     restore() { for kept in *.spec.kept; do mv $kept ${kept%.kept}; done; }
                     cd /hab/sup/default/specs || exit 0
                     clock; began=$now supervisor= stuck=
                     scan; before=$services
+                    own=
+                    tr '\0' '\n' </proc/$launcher/cmdline | grep -qE '^[^-/][^/]*/web(/|$)' && own=web.spec
                     for spec in *.spec; do
-                      if [ $spec != web.spec ] && cp -p $spec $spec.kept; then { sleep 27; restore; } & fi
+                      if [ $spec != "$own" ] && cp -p $spec $spec.kept; then { sleep 27; restore; } & fi
                       [ -e $spec ] && hab svc unload any/${spec%.spec} --remote-sup 127.0.0.1:9632 --shutdown-timeout 30 &&
-                        wait_while 10 [ -e $spec ]
+                        wait_while 10 loaded
                       [ -e $spec ] && stuck=1
                     done
                     scan

@@ -21,7 +21,7 @@ spec:
         habitat.sh/service: postgresql
         habitat.sh/license: accept-no-persist
         habitat.sh/data-volume: data
-        habitat.sh/injected: '{"version":"0.1.0","container":"db","digest":"5905ceaa9ed65e9f","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/hab/svc/postgresql/data","/habitat"],"securityContext":["fsGroup","fsGroupChangePolicy"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","securityContext"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1675332324,1828310547,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1717315593,821479608],"startupProbe":[3204170519,4174605796],"livenessProbe":[3996837079,165595581],"lifecycle":[1815302371],"volumes":[3846790771],"volumeMounts":[1526684248,550353942],"securityContext":[841265288,1371960491],"labels":[1052860110,3650986170,1052860110,2511422538]},"scripts":{"878756187":{"checksProcess":true},"2588888826":{"sleepSeconds":2,"stopSeconds":30}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"db","digest":"5905ceaa9ed65e9f","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/hab/svc/postgresql/data","/habitat"],"securityContext":["fsGroup","fsGroupChangePolicy"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","securityContext"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1675332324,1828310547,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1717315593,821479608],"startupProbe":[3204170519,4174605796],"livenessProbe":[3996837079,165595581],"lifecycle":[3885018574],"volumes":[3846790771],"volumeMounts":[1526684248,550353942],"securityContext":[841265288,1371960491],"labels":[1052860110,3650986170,1052860110,2511422538]},"scripts":{"878756187":{"checksProcess":true},"3442826053":{"sleepSeconds":2,"stopSeconds":30}}}'
     spec:
       containers:
         - name: db
@@ -165,14 +165,17 @@ spec:
                       done
                     }
                     any() { for each; do kill -0 $each && return; done; false; }
+                    loaded() { [ -e $spec ] && kill -0 $launcher; }
                     restore() { for kept in *.spec.kept; do mv $kept ${kept%.kept}; done; }
                     cd /hab/sup/default/specs || exit 0
                     clock; began=$now supervisor= stuck=
                     scan; before=$services
+                    own=
+                    tr '\0' '\n' </proc/$launcher/cmdline | grep -qE '^[^-/][^/]*/postgresql(/|$)' && own=postgresql.spec
                     for spec in *.spec; do
-                      if [ $spec != postgresql.spec ] && cp -p $spec $spec.kept; then { sleep 27; restore; } & fi
+                      if [ $spec != "$own" ] && cp -p $spec $spec.kept; then { sleep 27; restore; } & fi
                       [ -e $spec ] && hab svc unload any/${spec%.spec} --remote-sup 127.0.0.1:9632 --shutdown-timeout 30 &&
-                        wait_while 10 [ -e $spec ]
+                        wait_while 10 loaded
                       [ -e $spec ] && stuck=1
                     done
                     scan
@@ -223,7 +226,7 @@ spec:
           annotations:
             habitat.sh/service: report
             habitat.sh/license: accept-no-persist
-            habitat.sh/injected: '{"version":"0.1.0","container":"report","digest":"664da1a9ea0939a2","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","labels"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1675332324,1828310547,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1389524098,821479608],"startupProbe":[1942167968,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[1604342754],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[1052860110,2926486299,1052860110,2511422538]},"scripts":{"1577165000":{"checksProcess":true},"4179862627":{"stopSeconds":30}}}'
+            habitat.sh/injected: '{"version":"0.1.0","container":"report","digest":"664da1a9ea0939a2","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","labels"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1675332324,1828310547,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1389524098,821479608],"startupProbe":[1942167968,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[1430676305],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[1052860110,2926486299,1052860110,2511422538]},"scripts":{"1577165000":{"checksProcess":true},"1515915487":{"stopSeconds":30}}}'
           labels:
             habitat.sh/ring: default
             habitat.sh/service: report
@@ -373,14 +376,17 @@ spec:
                           done
                         }
                         any() { for each; do kill -0 $each && return; done; false; }
+                        loaded() { [ -e $spec ] && kill -0 $launcher; }
                         restore() { for kept in *.spec.kept; do mv $kept ${kept%.kept}; done; }
                         cd /hab/sup/default/specs || exit 0
                         clock; began=$now supervisor= stuck=
                         scan; before=$services
+                        own=
+                        tr '\0' '\n' </proc/$launcher/cmdline | grep -qE '^[^-/][^/]*/report(/|$)' && own=report.spec
                         for spec in *.spec; do
-                          if [ $spec != report.spec ] && cp -p $spec $spec.kept; then { sleep 29; restore; } & fi
+                          if [ $spec != "$own" ] && cp -p $spec $spec.kept; then { sleep 29; restore; } & fi
                           [ -e $spec ] && hab svc unload any/${spec%.spec} --remote-sup 127.0.0.1:9632 --shutdown-timeout 30 &&
-                            wait_while 10 [ -e $spec ]
+                            wait_while 10 loaded
                           [ -e $spec ] && stuck=1
                         done
                         scan
@@ -430,7 +436,7 @@ items:
           annotations:
             habitat.sh/service: agent
             habitat.sh/license: accept-no-persist
-            habitat.sh/injected: '{"version":"0.1.0","container":"agent","digest":"545a19d42968329f","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1675332324,1828310547,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2247540585,821479608],"startupProbe":[2726269948,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[2686797495],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[1052860110,4252408932,1052860110,2511422538]},"scripts":{"2927892882":{"checksProcess":true},"106218445":{"sleepSeconds":2,"stopSeconds":30}}}'
+            habitat.sh/injected: '{"version":"0.1.0","container":"agent","digest":"545a19d42968329f","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1675332324,1828310547,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2247540585,821479608],"startupProbe":[2726269948,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[1817514952],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[1052860110,4252408932,1052860110,2511422538]},"scripts":{"2927892882":{"checksProcess":true},"2471893797":{"sleepSeconds":2,"stopSeconds":30}}}'
         spec:
           containers:
             - name: agent
@@ -574,14 +580,17 @@ items:
                           done
                         }
                         any() { for each; do kill -0 $each && return; done; false; }
+                        loaded() { [ -e $spec ] && kill -0 $launcher; }
                         restore() { for kept in *.spec.kept; do mv $kept ${kept%.kept}; done; }
                         cd /hab/sup/default/specs || exit 0
                         clock; began=$now supervisor= stuck=
                         scan; before=$services
+                        own=
+                        tr '\0' '\n' </proc/$launcher/cmdline | grep -qE '^[^-/][^/]*/agent(/|$)' && own=agent.spec
                         for spec in *.spec; do
-                          if [ $spec != agent.spec ] && cp -p $spec $spec.kept; then { sleep 27; restore; } & fi
+                          if [ $spec != "$own" ] && cp -p $spec $spec.kept; then { sleep 27; restore; } & fi
                           [ -e $spec ] && hab svc unload any/${spec%.spec} --remote-sup 127.0.0.1:9632 --shutdown-timeout 30 &&
-                            wait_while 10 [ -e $spec ]
+                            wait_while 10 loaded
                           [ -e $spec ] && stuck=1
                         done
                         scan

@@ -34,7 +34,7 @@ spec:
         habitat.sh/ring: shop
         # Accepts Chef's license for this pod.
         habitat.sh/license: accept-no-persist
-        habitat.sh/injected: '{"version":"0.1.0","container":"memcached","digest":"267f32797855994d","added":{"args":["--group=production","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,3562830776,1442884808,2225209023,3390620316,2534504102,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1289856868,821479608],"startupProbe":[3507413802,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[3783548661],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[43185250,258983873,1138987844,2511422538]},"scripts":{"1962616715":{"checksProcess":true,"ports":[11211]},"2217222547":{"sleepSeconds":2,"stopSeconds":30}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"memcached","digest":"267f32797855994d","added":{"args":["--group=production","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,3562830776,1442884808,2225209023,3390620316,2534504102,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1289856868,821479608],"startupProbe":[3507413802,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[3286881018],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[43185250,258983873,1138987844,2511422538]},"scripts":{"1962616715":{"checksProcess":true,"ports":[11211]},"1312252370":{"sleepSeconds":2,"stopSeconds":30}}}'
     spec:
       containers:
         - name: memcached
@@ -209,14 +209,17 @@ spec:
                       done
                     }
                     any() { for each; do kill -0 $each && return; done; false; }
+                    loaded() { [ -e $spec ] && kill -0 $launcher; }
                     restore() { for kept in *.spec.kept; do mv $kept ${kept%.kept}; done; }
                     cd /hab/sup/default/specs || exit 0
                     clock; began=$now supervisor= stuck=
                     scan; before=$services
+                    own=
+                    tr '\0' '\n' </proc/$launcher/cmdline | grep -qE '^[^-/][^/]*/memcached(/|$)' && own=memcached.spec
                     for spec in *.spec; do
-                      if [ $spec != memcached.spec ] && cp -p $spec $spec.kept; then { sleep 27; restore; } & fi
+                      if [ $spec != "$own" ] && cp -p $spec $spec.kept; then { sleep 27; restore; } & fi
                       [ -e $spec ] && hab svc unload any/${spec%.spec} --remote-sup 127.0.0.1:9632 --shutdown-timeout 30 &&
-                        wait_while 10 [ -e $spec ]
+                        wait_while 10 loaded
                       [ -e $spec ] && stuck=1
                     done
                     scan
@@ -273,7 +276,7 @@ spec:
         habitat.sh/binding-mode: strict
         # Accepts Chef's license for these pods.
         habitat.sh/license: accept-no-persist
-        habitat.sh/injected: '{"version":"0.1.0","container":"shop","digest":"4f6b617887836550","added":{"args":["--group=production","--bind=sessions:sessions.$(HABITAT_POD_UID)","--binding-mode=strict","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HABITAT_POD_UID","HABITAT_SERVICE_BINDS","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,3562830776,1442884808,1966401168,1118174989,2225209023,3390620316,2534504102,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1168323343,821479608],"startupProbe":[2000425884,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[1202738371],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[43185250,43185250,1138987844,2511422538]},"scripts":{"3475624804":{"checksProcess":true,"ports":[8080]},"2674309518":{"sleepSeconds":2,"stopSeconds":30}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"shop","digest":"4f6b617887836550","added":{"args":["--group=production","--bind=sessions:sessions.$(HABITAT_POD_UID)","--binding-mode=strict","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HABITAT_POD_UID","HABITAT_SERVICE_BINDS","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,3562830776,1442884808,1966401168,1118174989,2225209023,3390620316,2534504102,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1168323343,821479608],"startupProbe":[2000425884,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[2300531723],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[43185250,43185250,1138987844,2511422538]},"scripts":{"3475624804":{"checksProcess":true,"ports":[8080]},"1590084719":{"sleepSeconds":2,"stopSeconds":30}}}'
     spec:
       containers:
         - name: shop
@@ -455,14 +458,17 @@ spec:
                       done
                     }
                     any() { for each; do kill -0 $each && return; done; false; }
+                    loaded() { [ -e $spec ] && kill -0 $launcher; }
                     restore() { for kept in *.spec.kept; do mv $kept ${kept%.kept}; done; }
                     cd /hab/sup/default/specs || exit 0
                     clock; began=$now supervisor= stuck=
                     scan; before=$services
+                    own=
+                    tr '\0' '\n' </proc/$launcher/cmdline | grep -qE '^[^-/][^/]*/shop(/|$)' && own=shop.spec
                     for spec in *.spec; do
-                      if [ $spec != shop.spec ] && cp -p $spec $spec.kept; then { sleep 27; restore; } & fi
+                      if [ $spec != "$own" ] && cp -p $spec $spec.kept; then { sleep 27; restore; } & fi
                       [ -e $spec ] && hab svc unload any/${spec%.spec} --remote-sup 127.0.0.1:9632 --shutdown-timeout 30 &&
-                        wait_while 10 [ -e $spec ]
+                        wait_while 10 loaded
                       [ -e $spec ] && stuck=1
                     done
                     scan

@@ -38,7 +38,7 @@ spec:
         # Accepts Chef's license for this pod.
         habitat.sh/license: accept-no-persist
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: habitat-config-copy
-        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"de3bc1445b1b31ee","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-config","habitat-config-copy","habitat-peers"],"volumeMounts":["/hab/user/redis/config","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","initContainers"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,1188276438,3767843031,2225209023,3350609346,2159628089,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2790890161,821479608],"startupProbe":[3730942326,4174605796],"livenessProbe":[3996837079,165595581],"lifecycle":[1657608970],"volumes":[310005190,635395364,3846790771],"volumeMounts":[1327804030,550353942],"labels":[2487451466,4031141910,1052860110,2511422538],"initContainers":[99047669],"annotations":[3212645790]},"scripts":{"389851905":{"checksProcess":true,"ports":[6379]},"585303136":{"sleepSeconds":2,"stopSeconds":30}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"de3bc1445b1b31ee","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-config","habitat-config-copy","habitat-peers"],"volumeMounts":["/hab/user/redis/config","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","initContainers"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,1188276438,3767843031,2225209023,3350609346,2159628089,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2790890161,821479608],"startupProbe":[3730942326,4174605796],"livenessProbe":[3996837079,165595581],"lifecycle":[3160201088],"volumes":[310005190,635395364,3846790771],"volumeMounts":[1327804030,550353942],"labels":[2487451466,4031141910,1052860110,2511422538],"initContainers":[99047669],"annotations":[3212645790]},"scripts":{"389851905":{"checksProcess":true,"ports":[6379]},"4169719003":{"sleepSeconds":2,"stopSeconds":30}}}'
     spec:
       containers:
         - name: redis
@@ -211,14 +211,17 @@ spec:
                       done
                     }
                     any() { for each; do kill -0 $each && return; done; false; }
+                    loaded() { [ -e $spec ] && kill -0 $launcher; }
                     restore() { for kept in *.spec.kept; do mv $kept ${kept%.kept}; done; }
                     cd /hab/sup/default/specs || exit 0
                     clock; began=$now supervisor= stuck=
                     scan; before=$services
+                    own=
+                    tr '\0' '\n' </proc/$launcher/cmdline | grep -qE '^[^-/][^/]*/redis(/|$)' && own=redis.spec
                     for spec in *.spec; do
-                      if [ $spec != redis.spec ] && cp -p $spec $spec.kept; then { sleep 27; restore; } & fi
+                      if [ $spec != "$own" ] && cp -p $spec $spec.kept; then { sleep 27; restore; } & fi
                       [ -e $spec ] && hab svc unload any/${spec%.spec} --remote-sup 127.0.0.1:9632 --shutdown-timeout 30 &&
-                        wait_while 10 [ -e $spec ]
+                        wait_while 10 loaded
                       [ -e $spec ] && stuck=1
                     done
                     scan

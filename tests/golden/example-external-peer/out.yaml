@@ -43,7 +43,7 @@ spec:
         habitat.sh/ring-key: redis-external-ring
         # Accepts Chef's license for this pod.
         habitat.sh/license: accept-no-persist
-        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"eba86c956a1d9211","added":{"args":["--peer=192.0.2.10","--peer=192.0.2.11:9638","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"labels":["habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle"],"sums":{"env":[798631208,2645908018,2862805618,2295655486,1087750075,2507484197,2225209023,3392950164],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1836956448,821479608],"startupProbe":[3730942326,4174605796],"livenessProbe":[619218708,165595581],"lifecycle":[1657608970],"labels":[4031141910,1052860110,2511422538]},"scripts":{"389851905":{"checksProcess":true,"ports":[6379]},"585303136":{"sleepSeconds":2,"stopSeconds":30}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"eba86c956a1d9211","added":{"args":["--peer=192.0.2.10","--peer=192.0.2.11:9638","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"labels":["habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle"],"sums":{"env":[798631208,2645908018,2862805618,2295655486,1087750075,2507484197,2225209023,3392950164],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1836956448,821479608],"startupProbe":[3730942326,4174605796],"livenessProbe":[619218708,165595581],"lifecycle":[3160201088],"labels":[4031141910,1052860110,2511422538]},"scripts":{"389851905":{"checksProcess":true,"ports":[6379]},"4169719003":{"sleepSeconds":2,"stopSeconds":30}}}'
     spec:
       containers:
         - name: redis
@@ -206,14 +206,17 @@ spec:
                       done
                     }
                     any() { for each; do kill -0 $each && return; done; false; }
+                    loaded() { [ -e $spec ] && kill -0 $launcher; }
                     restore() { for kept in *.spec.kept; do mv $kept ${kept%.kept}; done; }
                     cd /hab/sup/default/specs || exit 0
                     clock; began=$now supervisor= stuck=
                     scan; before=$services
+                    own=
+                    tr '\0' '\n' </proc/$launcher/cmdline | grep -qE '^[^-/][^/]*/redis(/|$)' && own=redis.spec
                     for spec in *.spec; do
-                      if [ $spec != redis.spec ] && cp -p $spec $spec.kept; then { sleep 27; restore; } & fi
+                      if [ $spec != "$own" ] && cp -p $spec $spec.kept; then { sleep 27; restore; } & fi
                       [ -e $spec ] && hab svc unload any/${spec%.spec} --remote-sup 127.0.0.1:9632 --shutdown-timeout 30 &&
-                        wait_while 10 [ -e $spec ]
+                        wait_while 10 loaded
                       [ -e $spec ] && stuck=1
                     done
                     scan

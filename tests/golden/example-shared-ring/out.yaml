@@ -82,7 +82,7 @@ spec:
           for launcher in /hab/pkgs/*/*-launcher/*/*/bin/*-launch; do :; done
           [ -e "$launcher" ] || launcher=hab
           exec "$launcher" "$@"
-        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"ce22c67a90f94f0c","added":{"args":["--group=platform","--topology=leader","--shutdown-timeout=60","--service-min-backoff-period=10","--service-max-backoff-period=10","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_LAUNCH_BINARY","HAB_REDIS","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers","habitat-launch-script"],"volumeMounts":["/habitat","/habitat-launch-script"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"annotations":["habitat.sh/launch-script"]},"created":["args","env","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,1995098989,1620418297,2225209023,953502341,4282999021,3227615570,641578450,530401600],"ports":[3045645298,1810901091,3535920438],"startupProbe":[3996837079,333798839],"livenessProbe":[3996837079,165595581],"lifecycle":[1775793183],"volumes":[3846790771,769165639],"volumeMounts":[550353942,4259250637],"labels":[417279397,4031141910,1170622644,1547530184],"annotations":[1790505039]},"scripts":{"922360938":{"renewsMemberId":true,"rejoins":true,"ordersMemberIds":true},"3126399944":{"sleepSeconds":4,"handoverSeconds":17,"stopSeconds":30}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"ce22c67a90f94f0c","added":{"args":["--group=platform","--topology=leader","--shutdown-timeout=60","--service-min-backoff-period=10","--service-max-backoff-period=10","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_LAUNCH_BINARY","HAB_REDIS","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers","habitat-launch-script"],"volumeMounts":["/habitat","/habitat-launch-script"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"annotations":["habitat.sh/launch-script"]},"created":["args","env","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,1995098989,1620418297,2225209023,953502341,4282999021,3227615570,641578450,530401600],"ports":[3045645298,1810901091,3535920438],"startupProbe":[3996837079,333798839],"livenessProbe":[3996837079,165595581],"lifecycle":[3226819051],"volumes":[3846790771,769165639],"volumeMounts":[550353942,4259250637],"labels":[417279397,4031141910,1170622644,1547530184],"annotations":[1790505039]},"scripts":{"922360938":{"renewsMemberId":true,"rejoins":true,"ordersMemberIds":true},"1866454914":{"sleepSeconds":4,"handoverSeconds":17,"stopSeconds":30}}}'
     spec:
       containers:
         - name: redis
@@ -254,14 +254,17 @@ spec:
                       done
                     }
                     any() { for each; do kill -0 $each && return; done; false; }
+                    loaded() { [ -e $spec ] && kill -0 $launcher; }
                     restore() { for kept in *.spec.kept; do mv $kept ${kept%.kept}; done; }
                     cd /hab/sup/default/specs || exit 0
                     clock; began=$now supervisor= stuck=
                     scan; before=$services
+                    own=
+                    tr '\0' '\n' </proc/$launcher/cmdline | grep -qE '^[^-/][^/]*/redis(/|$)' && own=redis.spec
                     for spec in *.spec; do
-                      if [ $spec != redis.spec ] && cp -p $spec $spec.kept; then { sleep $((25 - waited)); restore; } & fi
+                      if [ $spec != "$own" ] && cp -p $spec $spec.kept; then { sleep $((25 - waited)); restore; } & fi
                       [ -e $spec ] && hab svc unload any/${spec%.spec} --remote-sup 127.0.0.1:9632 --shutdown-timeout 30 &&
-                        wait_while 10 [ -e $spec ]
+                        wait_while 10 loaded
                       [ -e $spec ] && stuck=1
                     done
                     scan
@@ -340,7 +343,7 @@ spec:
         habitat.sh/bind: cache:redis.platform
         # Accepts Chef's license for these pods.
         habitat.sh/license: accept-no-persist
-        habitat.sh/injected: '{"version":"0.1.0","container":"billing","digest":"60b9d7b6e517ca8d","added":{"args":["--bind=cache:redis.platform","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,983799677,1620418297,2225209023,1250525469,4032765955,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3087780262,821479608],"startupProbe":[1592984603,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[2446606967],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[3358173804,513910577,1052860110,2511422538]},"scripts":{"3383637078":{"checksProcess":true,"ports":[8080]},"3267033754":{"sleepSeconds":2,"stopSeconds":30}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"billing","digest":"60b9d7b6e517ca8d","added":{"args":["--bind=cache:redis.platform","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,983799677,1620418297,2225209023,1250525469,4032765955,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3087780262,821479608],"startupProbe":[1592984603,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[627227511],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[3358173804,513910577,1052860110,2511422538]},"scripts":{"3383637078":{"checksProcess":true,"ports":[8080]},"1173385605":{"sleepSeconds":2,"stopSeconds":30}}}'
     spec:
       containers:
         - name: billing
@@ -514,14 +517,17 @@ spec:
                       done
                     }
                     any() { for each; do kill -0 $each && return; done; false; }
+                    loaded() { [ -e $spec ] && kill -0 $launcher; }
                     restore() { for kept in *.spec.kept; do mv $kept ${kept%.kept}; done; }
                     cd /hab/sup/default/specs || exit 0
                     clock; began=$now supervisor= stuck=
                     scan; before=$services
+                    own=
+                    tr '\0' '\n' </proc/$launcher/cmdline | grep -qE '^[^-/][^/]*/billing(/|$)' && own=billing.spec
                     for spec in *.spec; do
-                      if [ $spec != billing.spec ] && cp -p $spec $spec.kept; then { sleep 27; restore; } & fi
+                      if [ $spec != "$own" ] && cp -p $spec $spec.kept; then { sleep 27; restore; } & fi
                       [ -e $spec ] && hab svc unload any/${spec%.spec} --remote-sup 127.0.0.1:9632 --shutdown-timeout 30 &&
-                        wait_while 10 [ -e $spec ]
+                        wait_while 10 loaded
                       [ -e $spec ] && stuck=1
                     done
                     scan

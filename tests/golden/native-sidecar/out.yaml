@@ -42,14 +42,17 @@ spec:
             done
           }
           any() { for each; do kill -0 $each && return; done; false; }
+          loaded() { [ -e $spec ] && kill -0 $launcher; }
           restore() { for kept in *.spec.kept; do mv $kept ${kept%.kept}; done; }
           cd /hab/sup/default/specs || exit 0
           clock; began=$now supervisor= stuck=
           scan; before=$services
+          own=
+          tr '\0' '\n' </proc/$launcher/cmdline | grep -qE '^[^-/][^/]*/web(/|$)' && own=web.spec
           for spec in *.spec; do
-            if [ $spec != web.spec ] && cp -p $spec $spec.kept; then { sleep 29; restore; } & fi
+            if [ $spec != "$own" ] && cp -p $spec $spec.kept; then { sleep 29; restore; } & fi
             [ -e $spec ] && hab svc unload any/${spec%.spec} --remote-sup 127.0.0.1:9632 --shutdown-timeout 30 &&
-              wait_while 10 [ -e $spec ]
+              wait_while 10 loaded
             [ -e $spec ] && stuck=1
           done
           scan
@@ -76,14 +79,20 @@ spec:
           trap finish VTALRM
           detach() (
             read -r parent _ </proc/self/stat
-            (kill -KILL $parent; launch "$@" 2>&3 3>&-; echo $? >/hab/launcher/EXIT_CODE; kill -VTALRM $$)
+            (
+              trap : HUP INT QUIT ALRM TERM USR1 USR2
+              kill -KILL $parent
+              launch "$@" 2>&3 3>&-
+              echo $? >/hab/launcher/EXIT_CODE
+              kill -VTALRM $$
+            )
             exit
           )
           { detach "$@"; } 3>&2 2>/dev/null
           trap '' QUIT ALRM USR1 USR2
           for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
-          while :; do sleep 86400 & until wait; do :; done; done
-        habitat.sh/injected: '{"version":"0.1.0","container":"hab","digest":"cc0dbd71ae20ba99","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_LAUNCH_BINARY","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"volumes":["habitat-config-copy","habitat-files-source","habitat-files","habitat-peers","habitat-launch-script"],"volumeMounts":["/hab/svc/web/files","/habitat","/habitat-launch-script"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-image-files","habitat-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes","habitat.sh/launch-script"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","volumes","volumeMounts","labels"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,953502341,1675332324,1828310547,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3646070791,821479608],"startupProbe":[3996837079,333798839],"livenessProbe":[3996837079,1012835923],"volumes":[635395364,1606525041,1453853257,3846790771,4261358659],"volumeMounts":[1019425243,550353942,4259250637],"labels":[1052860110,1199329878,1052860110,2511422538],"initContainers":[427890650,2547571808],"annotations":[3638989869,1037903343]},"scripts":{"3823387052":{"stopSeconds":30}}}'
+          while :; do sleep 86400 >/dev/null 2>&1 & until wait; do :; done; done
+        habitat.sh/injected: '{"version":"0.1.0","container":"hab","digest":"cc0dbd71ae20ba99","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_LAUNCH_BINARY","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"volumes":["habitat-config-copy","habitat-files-source","habitat-files","habitat-peers","habitat-launch-script"],"volumeMounts":["/hab/svc/web/files","/habitat","/habitat-launch-script"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-image-files","habitat-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes","habitat.sh/launch-script"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","volumes","volumeMounts","labels"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,953502341,1675332324,1828310547,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3646070791,821479608],"startupProbe":[3996837079,333798839],"livenessProbe":[3996837079,1012835923],"volumes":[635395364,1606525041,1453853257,3846790771,4261358659],"volumeMounts":[1019425243,550353942,4259250637],"labels":[1052860110,1199329878,1052860110,2511422538],"initContainers":[427890650,2547571808],"annotations":[3638989869,274920303]},"scripts":{"2380157264":{"stopSeconds":30}}}'
       labels:
         habitat.sh/ring: default
         habitat.sh/service: web

@@ -20,7 +20,7 @@ spec:
         habitat.sh/service: shop
         habitat.sh/license: accept-no-persist
         habitat.sh/bind: backend:service/web:http, database:service/postgresql-leader.data, cache:memcached.default, queue:service/queue
-        habitat.sh/injected: '{"version":"0.1.0","container":"shop","digest":"5036bc3a53419615","added":{"args":["--bind=backend:backend.$(HABITAT_POD_UID)","--bind=database:database.$(HABITAT_POD_UID)","--bind=cache:memcached.default","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HABITAT_POD_UID","HABITAT_SERVICE_BINDS","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,387109734,1966401168,868998667,2225209023,1675332324,1828310547,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[4007685724,821479608],"startupProbe":[2864757557,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[1202738371],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[1052860110,43185250,1052860110,2511422538],"commandLine":[0,6,4284515411]},"scripts":{"2371476500":{"checksProcess":true},"2674309518":{"sleepSeconds":2,"stopSeconds":30}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"shop","digest":"5036bc3a53419615","added":{"args":["--bind=backend:backend.$(HABITAT_POD_UID)","--bind=database:database.$(HABITAT_POD_UID)","--bind=cache:memcached.default","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HABITAT_POD_UID","HABITAT_SERVICE_BINDS","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,387109734,1966401168,868998667,2225209023,1675332324,1828310547,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[4007685724,821479608],"startupProbe":[2864757557,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[2300531723],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[1052860110,43185250,1052860110,2511422538],"commandLine":[0,6,4284515411]},"scripts":{"2371476500":{"checksProcess":true},"1590084719":{"sleepSeconds":2,"stopSeconds":30}}}'
     spec:
       containers:
         - name: shop
@@ -174,14 +174,17 @@ spec:
                       done
                     }
                     any() { for each; do kill -0 $each && return; done; false; }
+                    loaded() { [ -e $spec ] && kill -0 $launcher; }
                     restore() { for kept in *.spec.kept; do mv $kept ${kept%.kept}; done; }
                     cd /hab/sup/default/specs || exit 0
                     clock; began=$now supervisor= stuck=
                     scan; before=$services
+                    own=
+                    tr '\0' '\n' </proc/$launcher/cmdline | grep -qE '^[^-/][^/]*/shop(/|$)' && own=shop.spec
                     for spec in *.spec; do
-                      if [ $spec != shop.spec ] && cp -p $spec $spec.kept; then { sleep 27; restore; } & fi
+                      if [ $spec != "$own" ] && cp -p $spec $spec.kept; then { sleep 27; restore; } & fi
                       [ -e $spec ] && hab svc unload any/${spec%.spec} --remote-sup 127.0.0.1:9632 --shutdown-timeout 30 &&
-                        wait_while 10 [ -e $spec ]
+                        wait_while 10 loaded
                       [ -e $spec ] && stuck=1
                     done
                     scan

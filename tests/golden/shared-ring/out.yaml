@@ -22,7 +22,7 @@ spec:
         habitat.sh/license: accept-no-persist
         habitat.sh/ring: shared.infra
         habitat.sh/ring-key: managed
-        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"6d71980d5e0d7536","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,2470711975,4073340406,2225209023,3532813324,3144810180,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3646070791,821479608],"startupProbe":[986938903,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[2203268978],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[2208785253,1199329878,1052860110,2511422538]},"scripts":{"1317893303":{"checksProcess":true},"3254215990":{"sleepSeconds":2,"stopSeconds":30}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"6d71980d5e0d7536","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,2470711975,4073340406,2225209023,3532813324,3144810180,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3646070791,821479608],"startupProbe":[986938903,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[3433290045],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[2208785253,1199329878,1052860110,2511422538]},"scripts":{"1317893303":{"checksProcess":true},"3514371429":{"sleepSeconds":2,"stopSeconds":30}}}'
     spec:
       containers:
         - name: web
@@ -166,14 +166,17 @@ spec:
                       done
                     }
                     any() { for each; do kill -0 $each && return; done; false; }
+                    loaded() { [ -e $spec ] && kill -0 $launcher; }
                     restore() { for kept in *.spec.kept; do mv $kept ${kept%.kept}; done; }
                     cd /hab/sup/default/specs || exit 0
                     clock; began=$now supervisor= stuck=
                     scan; before=$services
+                    own=
+                    tr '\0' '\n' </proc/$launcher/cmdline | grep -qE '^[^-/][^/]*/web(/|$)' && own=web.spec
                     for spec in *.spec; do
-                      if [ $spec != web.spec ] && cp -p $spec $spec.kept; then { sleep 27; restore; } & fi
+                      if [ $spec != "$own" ] && cp -p $spec $spec.kept; then { sleep 27; restore; } & fi
                       [ -e $spec ] && hab svc unload any/${spec%.spec} --remote-sup 127.0.0.1:9632 --shutdown-timeout 30 &&
-                        wait_while 10 [ -e $spec ]
+                        wait_while 10 loaded
                       [ -e $spec ] && stuck=1
                     done
                     scan
@@ -223,7 +226,7 @@ spec:
         habitat.sh/license: accept-no-persist
         habitat.sh/ring: shared.infra
         habitat.sh/discovery: dns
-        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"ab8ff1393824bcf4","added":{"args":["--peer=habitat-ring-shared.infra.svc.cluster.local","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"labels":["habitat.sh/joins","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,2470711975,4073340406,2225209023,3532813324,3144810180,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3646070791,821479608],"startupProbe":[986938903,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[2203268978],"labels":[2208785253,1199329878,1052860110,2511422538]},"scripts":{"1317893303":{"checksProcess":true},"3254215990":{"sleepSeconds":2,"stopSeconds":30}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"ab8ff1393824bcf4","added":{"args":["--peer=habitat-ring-shared.infra.svc.cluster.local","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"labels":["habitat.sh/joins","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,2470711975,4073340406,2225209023,3532813324,3144810180,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3646070791,821479608],"startupProbe":[986938903,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[3433290045],"labels":[2208785253,1199329878,1052860110,2511422538]},"scripts":{"1317893303":{"checksProcess":true},"3514371429":{"sleepSeconds":2,"stopSeconds":30}}}'
     spec:
       containers:
         - name: web
@@ -367,14 +370,17 @@ spec:
                       done
                     }
                     any() { for each; do kill -0 $each && return; done; false; }
+                    loaded() { [ -e $spec ] && kill -0 $launcher; }
                     restore() { for kept in *.spec.kept; do mv $kept ${kept%.kept}; done; }
                     cd /hab/sup/default/specs || exit 0
                     clock; began=$now supervisor= stuck=
                     scan; before=$services
+                    own=
+                    tr '\0' '\n' </proc/$launcher/cmdline | grep -qE '^[^-/][^/]*/web(/|$)' && own=web.spec
                     for spec in *.spec; do
-                      if [ $spec != web.spec ] && cp -p $spec $spec.kept; then { sleep 27; restore; } & fi
+                      if [ $spec != "$own" ] && cp -p $spec $spec.kept; then { sleep 27; restore; } & fi
                       [ -e $spec ] && hab svc unload any/${spec%.spec} --remote-sup 127.0.0.1:9632 --shutdown-timeout 30 &&
-                        wait_while 10 [ -e $spec ]
+                        wait_while 10 loaded
                       [ -e $spec ] && stuck=1
                     done
                     scan
@@ -413,7 +419,7 @@ spec:
         habitat.sh/license: accept-no-persist
         habitat.sh/ring: shared.infra
         habitat.sh/ring-key: managed
-        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"67b7ec92e4346757","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,1995098989,4073340406,2225209023,3227615570,641578450,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3646070791,821479608],"startupProbe":[986938903,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[2203268978],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[417279397,1199329878,1052860110,2511422538]},"scripts":{"1317893303":{"checksProcess":true},"3254215990":{"sleepSeconds":2,"stopSeconds":30}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"67b7ec92e4346757","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,1995098989,4073340406,2225209023,3227615570,641578450,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3646070791,821479608],"startupProbe":[986938903,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[3433290045],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[417279397,1199329878,1052860110,2511422538]},"scripts":{"1317893303":{"checksProcess":true},"3514371429":{"sleepSeconds":2,"stopSeconds":30}}}'
     spec:
       containers:
         - name: web
@@ -557,14 +563,17 @@ spec:
                       done
                     }
                     any() { for each; do kill -0 $each && return; done; false; }
+                    loaded() { [ -e $spec ] && kill -0 $launcher; }
                     restore() { for kept in *.spec.kept; do mv $kept ${kept%.kept}; done; }
                     cd /hab/sup/default/specs || exit 0
                     clock; began=$now supervisor= stuck=
                     scan; before=$services
+                    own=
+                    tr '\0' '\n' </proc/$launcher/cmdline | grep -qE '^[^-/][^/]*/web(/|$)' && own=web.spec
                     for spec in *.spec; do
-                      if [ $spec != web.spec ] && cp -p $spec $spec.kept; then { sleep 27; restore; } & fi
+                      if [ $spec != "$own" ] && cp -p $spec $spec.kept; then { sleep 27; restore; } & fi
                       [ -e $spec ] && hab svc unload any/${spec%.spec} --remote-sup 127.0.0.1:9632 --shutdown-timeout 30 &&
-                        wait_while 10 [ -e $spec ]
+                        wait_while 10 loaded
                       [ -e $spec ] && stuck=1
                     done
                     scan
@@ -614,7 +623,7 @@ spec:
         habitat.sh/license: accept-no-persist
         habitat.sh/ring: shared
         habitat.sh/discovery: dns
-        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"d3fb66f6b071073e","added":{"args":["--peer=habitat-ring-shared.infra.svc.cluster.local","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"labels":["habitat.sh/joins","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,1995098989,4073340406,2225209023,3227615570,641578450,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3646070791,821479608],"startupProbe":[986938903,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[2203268978],"labels":[417279397,1199329878,1052860110,2511422538]},"scripts":{"1317893303":{"checksProcess":true},"3254215990":{"sleepSeconds":2,"stopSeconds":30}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"d3fb66f6b071073e","added":{"args":["--peer=habitat-ring-shared.infra.svc.cluster.local","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"labels":["habitat.sh/joins","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,1995098989,4073340406,2225209023,3227615570,641578450,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3646070791,821479608],"startupProbe":[986938903,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[3433290045],"labels":[417279397,1199329878,1052860110,2511422538]},"scripts":{"1317893303":{"checksProcess":true},"3514371429":{"sleepSeconds":2,"stopSeconds":30}}}'
     spec:
       containers:
         - name: web
@@ -758,14 +767,17 @@ spec:
                       done
                     }
                     any() { for each; do kill -0 $each && return; done; false; }
+                    loaded() { [ -e $spec ] && kill -0 $launcher; }
                     restore() { for kept in *.spec.kept; do mv $kept ${kept%.kept}; done; }
                     cd /hab/sup/default/specs || exit 0
                     clock; began=$now supervisor= stuck=
                     scan; before=$services
+                    own=
+                    tr '\0' '\n' </proc/$launcher/cmdline | grep -qE '^[^-/][^/]*/web(/|$)' && own=web.spec
                     for spec in *.spec; do
-                      if [ $spec != web.spec ] && cp -p $spec $spec.kept; then { sleep 27; restore; } & fi
+                      if [ $spec != "$own" ] && cp -p $spec $spec.kept; then { sleep 27; restore; } & fi
                       [ -e $spec ] && hab svc unload any/${spec%.spec} --remote-sup 127.0.0.1:9632 --shutdown-timeout 30 &&
-                        wait_while 10 [ -e $spec ]
+                        wait_while 10 loaded
                       [ -e $spec ] && stuck=1
                     done
                     scan

@@ -18,10 +18,17 @@ trap 'signal HUP' HUP
 trap finish VTALRM
 
 # A shell runs no trap while it waits for a command. But after `&`, the service would inherit that SIGINT and SIGQUIT are
-# ignored, and BusyBox cannot undo that. So the launcher's subshell detaches itself, by killing its parent.
+# ignored, and BusyBox cannot undo that. So the launcher's subshell detaches itself, by killing its parent. It has to
+# survive a wrapper such as dumb-init, which signals the whole process group.
 detach() (
   read -r parent _ </proc/self/stat
-  (kill -KILL $parent; launch "$@" 2>&3 3>&-; echo $? >/hab/launcher/EXIT_CODE; kill -VTALRM $$)
+  (
+    trap : HUP INT QUIT ALRM TERM USR1 USR2
+    kill -KILL $parent
+    launch "$@" 2>&3 3>&-
+    echo $? >/hab/launcher/EXIT_CODE
+    kill -VTALRM $$
+  )
   exit
 )
 { detach "$@"; } 3>&2 2>/dev/null
@@ -29,4 +36,5 @@ detach() (
 # The launcher ignores these.
 trap '' QUIT ALRM USR1 USR2
 for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
-while :; do sleep 86400 & until wait; do :; done; done
+# A wrapper may wait for the end of our output, so `sleep` must not hold that.
+while :; do sleep 86400 >/dev/null 2>&1 & until wait; do :; done; done

@@ -37,6 +37,7 @@ scan() {
   done
 }
 any() { for each; do kill -0 $each && return; done; false; }
+loaded() { [ -e $spec ] && kill -0 $launcher; }
 restore() { for kept in *.spec.kept; do mv $kept ${kept%.kept}; done; }
 
 # The Supervisor has one spec file for each loaded service.
@@ -45,13 +46,16 @@ clock; began=$now supervisor= stuck=
 
 # The shell of a `run` hook without `exec` dies of the signal while its group still works, so scan before the request.
 scan; before=$services
+# The launcher's arguments usually name the container's own service, which the next container then loads again.
+own=
+tr '\0' '\n' </proc/$launcher/cmdline | grep -qE '^[^-/][^/]*/__SERVICE__(/|$)' && own=__SERVICE__.spec
 for spec in *.spec; do
-  # The container's args load only its own service, so the specs of others are restored for the next container. That
+  # All other specs are restored for the next container. That
   # happens just before SIGTERM, also if the grace period runs out: earlier, the Supervisor would start them again.
-  if [ $spec != __SERVICE__.spec ] && cp -p $spec $spec.kept; then { sleep __LEFT__; restore; } & fi
+  if [ $spec != "$own" ] && cp -p $spec $spec.kept; then { sleep __LEFT__; restore; } & fi
   # The Supervisor ignores the origin in the request, and deletes the spec when it sends the signal.
   [ -e $spec ] && hab svc unload any/${spec%.spec} --remote-sup 127.0.0.1:__PORT__ --shutdown-timeout __TIMEOUT__ &&
-    wait_while __UNRESPONSIVE__ [ -e $spec ]
+    wait_while __UNRESPONSIVE__ loaded
   [ -e $spec ] && stuck=1
 done
 
