@@ -554,6 +554,7 @@ advice:
   packages/generator/data_notes.development_cure: [--config]
   packages/generator/data_notes.better_shape: [--clustered, --replicas, --topology]
   packages/generator/defaults._check_replaceable: [--name, --storage]
+  packages/generator/defaults._config_from_env: [--config-from-secret, --secret]
   packages/generator/defaults._with_hooks: [--name, --package-hooks, --topology]
   packages/generator/downgrades.downgrade_warnings: [--image, --repository]
   packages/generator/flags.workload_options: [--clustered, --keep-var, --name, --replicas, --storage, --topology]
@@ -569,7 +570,7 @@ advice:
   packages/generator/losses._leader_problems: [--package-hooks, --ready-command, --storage, --topology]
   packages/generator/losses._split_problems: [--clustered]
   packages/generator/losses._problems_of_new: [--config-from-secret, --storage]
-  packages/generator/losses._only_copy_problems: [--storage]
+  packages/generator/losses._only_copy_problems: [--keep-var, --storage]
   packages/generator/maintenance.maintenance_notes:
     [--recommended, habitat.sh/leader-fenced-after, habitat.sh/restart-delay]
   packages/generator/notes.all_notes: [--accept-license, --image, --restricted]
@@ -595,7 +596,6 @@ advice:
     [--config, --config-from-secret, habitat.sh/config, habitat.sh/config-from-env, kubectl edit, kubectl rollout undo]
   packages/generator/var_folder._keeps_var_of_running: [--keep-var, --no-keep-var, kubectl edit]
   packages/generator/var_folder.var_notes: [--keep-var, --no-keep-var]
-  packages/generator/volume_owner.owner_notes: [new.habitat.sh/recommended]
   rings/leaders/effects/waiting._PLANNED_ADVICE: [habitat-webhook status]
   rings/leaders/effects/waiting._advice_for_hang:
     [--force, --tail, habitat-webhook status, kubectl delete, kubectl logs]

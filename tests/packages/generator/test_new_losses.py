@@ -154,6 +154,46 @@ def test_pod_with_the_only_copy_is_not_replaced(change, new, api):
     assert new("acme/ledger", change).exit_code == 0
 
 
+def test_pod_whose_data_is_beside_its_volume_is_not_replaced(new, api):
+    new("core/rabbitmq", "--no-keep-var").apply(api)
+    assert "add --keep-var" in refusal(new("core/rabbitmq", "--config=a = 1"))
+    assert new("core/rabbitmq", "--keep-var").exit_code == 0
+    running = new("acme/ledger", NONE).apply(api)
+    running.annotations["habitat.sh/data-volume"], running.spec["volumes"] = "own", [{"name": "own", "emptyDir": {}}]
+    assert "has no volume" in refusal(new("acme/ledger", "--config=a = 1"))
+
+
+def test_stopped_stateful_set_does_not_start_beside_the_deployment(new, api):
+    deployment = new("core/redis", NONE)
+    new("core/redis", "--replicas=0").apply(api)
+    api["deployments/redis"] = deployment.objects["Deployment"]
+    assert "Deployment" in new("core/redis").objects
+    assert "would serve beside it" in refusal(new("core/redis", "--storage=10Gi"))
+    api["deployments/redis"]["spec"]["replicas"] = 0
+    assert "StatefulSet" in new("core/redis").objects
+
+
+def test_password_moves_from_a_flag_to_a_secret(new, api):
+    new("core/redis", '--config=requirepass = "mine"').apply(api)
+    assert new("core/redis", "--config-from-secret=requirepass=own/key").config == {"appendonly": "yes"}
+
+
+def test_broker_with_a_password_from_a_secret_still_gets_its_user(new, api):
+    for _ in ("new", "running"):
+        printed = new("core/rabbitmq", "--config-from-secret=default_pass=own/key").apply(api)
+        assert (printed.config, "Secret" in printed.objects) == ({"default_user": "admin"}, False)
+
+
+def test_setting_that_replaces_the_login_is_named(new):
+    assert "the server gets no user" in new("core/mariadb", '--config=bind_address = "0.0.0.0"').notes
+
+
+@pytest.mark.parametrize("path", ["hosts", "db"])
+def test_list_or_table_cannot_come_from_one_key(path, new):
+    printed = new("acme/ledger", f"--config-from-secret={path}=own/key", defaults="hosts = []\ndb.pool = 5")
+    assert "name that with --secret" in refusal(printed)
+
+
 @pytest.mark.parametrize("edit", [{"habitat.sh/data-claim": "own"}, {"habitat.sh/stateless": "true"}])
 def test_deployment_that_loses_nothing_gets_its_release(edit, new, api):
     new("acme/ledger", NONE).apply(api).annotations.update(edit)

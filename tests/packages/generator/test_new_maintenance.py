@@ -101,9 +101,9 @@ def test_redis_pauses_unless_its_user_prefers_availability(new, api):
 @pytest.mark.parametrize(("seconds", "kept"), [("25", None), ("90", "90")])
 def test_redis_loses_the_time_that_was_printed_and_gets_the_new_command(seconds, kept, timeout, new, api):
     current, running = new(*REDIS), new(*REDIS)
-    running.container["readinessProbe"]["exec"]["command"][-1] = "redis-cli info | grep master_link_status:up"
-    running.annotations[UNHEALTHY] = seconds
-    running.apply(api).container["readinessProbe"]["timeoutSeconds"] = timeout
+    running.container["readinessProbe"]["exec"]["command"][-1] = "case $reply in *PONG*master_link_status:up*) esac"
+    running.annotations[UNHEALTHY], running.container["readinessProbe"]["timeoutSeconds"] = seconds, timeout
+    running.apply(api)
     again = new(*REDIS)
     assert (again.annotations.get(UNHEALTHY), f"removes {UNHEALTHY}" in again.notes) == (kept, not kept)
     assert again.container["readinessProbe"] == current.container["readinessProbe"] | {"timeoutSeconds": timeout}

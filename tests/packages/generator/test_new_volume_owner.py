@@ -24,6 +24,7 @@ def is_prepared(printed):
         (("acme/ledger", STORAGE), True),
         (("acme/ledger", "--clustered"), True),
         (("core/mariadb", STORAGE), True),
+        (("core/mariadb", "--no-recommended"), True),
         (("core/mariadb", STORAGE, "--image=example.com/own:1"), True),
         (("acme/ledger", STORAGE, "--image=example.com/own:1"), False),
         (("acme/ledger", STORAGE, "--no-recommended"), False),
@@ -71,11 +72,13 @@ def test_patch_with_subfolders_stays_and_follows_the_release(flags, new, api):
     assert inject(printed.text, "--strict").exit_code == 0
 
 
-def test_package_that_is_known_to_fail_gets_a_note_until_its_volume_is_prepared(new):
-    def note(*flags):
-        return "does not start on a new volume" in new("core/mariadb", STORAGE, *flags).notes
-
-    assert [note(), note("--restricted")] == [False, True]
+def test_package_that_must_own_its_data_gets_a_folder_of_its_own_without_root(new, api):
+    first = new("core/mariadb", "--restricted").apply(api)
+    mount = {"name": "data", "mountPath": "/hab/svc/mariadb/data"}
+    patch = subfolder_patch(first.container, [mount])
+    assert first.spec["initContainers"] == patch["initContainers"]
+    assert patch["containers"][0]["volumeMounts"][0] in first.container["volumeMounts"]
+    assert (inject(first.text, "--strict").exit_code, new("core/mariadb", "--restricted").text) == (0, first.text)
 
 
 @pytest.mark.parametrize(

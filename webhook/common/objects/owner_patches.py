@@ -12,7 +12,7 @@ OWNER_CONTAINER = "data-owner"
 PATCH_CONTAINERS = (OWNER_CONTAINER, "create-data", "create-var")
 """The init containers that the patches add. They use the image of the service."""
 
-_SUBFOLDER = "service"
+SUBFOLDER = "service"
 _COPIED_FIELDS = ("image", "securityContext", "resources")
 
 Fields = Mapping[str, Any]
@@ -27,7 +27,7 @@ def owner_patch(container: Fields, mounts: Sequence[Fields], user: int) -> dict[
 
 def subfolder_patch(container: Fields, mounts: Sequence[Fields]) -> dict[str, Any]:
     """Return the pod spec that mounts new folders of the pod's own user. The service no longer sees the old files."""
-    command = ["mkdir", "-p", f"/volume/{_SUBFOLDER}"]
+    command = ["mkdir", "-p", f"/volume/{SUBFOLDER}"]
     return {
         "initContainers": [
             _init_container(subfolder_container(mount), container, command, [{**mount, "mountPath": "/volume"}])
@@ -47,7 +47,7 @@ def _folder(mount: Fields) -> str:
 
 
 def _with_subfolder(mount: Fields) -> Fields:
-    return {**mount, "subPath": posixpath.join(mount.get("subPath") or "", _SUBFOLDER)}
+    return {**mount, "subPath": posixpath.join(mount.get("subPath") or "", SUBFOLDER)}
 
 
 def _init_container(name: str, container: Fields, command: list[str], mounts: Sequence[Fields]) -> dict[str, Any]:

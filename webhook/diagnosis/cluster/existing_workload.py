@@ -78,9 +78,11 @@ def _has_no_cluster(error: ConfigError) -> bool:
 
 def _read(client: Client, flags: WorkloadOptions, *, reads_service: bool) -> Existing:
     namespace, name = flags.namespace or client.namespace, flags.name
-    kinds = ("StatefulSet", "Deployment") if flags.may_have_claims else ("Deployment", "StatefulSet")
+    kinds = ("StatefulSet", "Deployment") if flags.has_claims else ("Deployment", "StatefulSet")
     # A StatefulSet that replaces a Deployment joins its group.
     workload = _read_workload(client, namespace, kinds[0], name) or _read_workload(client, namespace, kinds[1], name)
+    if flags.may_have_claims and workload.kind == "Deployment" and not workload.replicas:  # Its data may have moved.
+        workload = _read_workload(client, namespace, "StatefulSet", name) or workload
     existing = Existing(workload, namespace=namespace, limited_resources=None, limited_anywhere=None)
     if flags.may_have_claims and not workload and (claims := _claims(client, namespace, name)):
         existing.orphaned_claim = claims[0]

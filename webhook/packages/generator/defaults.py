@@ -17,7 +17,7 @@ from dataclasses import replace
 
 import rtoml
 
-from webhook.common.names.keys import HOOKS_FOLDER, PREFIX
+from webhook.common.names.keys import HOOKS_FOLDER, PREFIX, USER_TOML
 from webhook.common.objects.raw import mapping, sequence, string
 from webhook.common.plans.model import Setup
 from webhook.common.runtime.errors import CommandError
@@ -33,19 +33,20 @@ from webhook.packages.generator.clustered import (
 from webhook.packages.generator.existing import Existing, StoredWorkload
 from webhook.packages.generator.flags import check_stateful_set_name
 from webhook.packages.generator.headless_service import prints_headless_service
-from webhook.packages.generator.maintenance import with_maintenance
+from webhook.packages.generator.maintenance import has_outdated_command, with_maintenance
 from webhook.packages.generator.manifest import is_printed_probe
 from webhook.packages.generator.model import FROM_VARIABLE, WorkloadOptions, bind_names, default_name, named_ports
 from webhook.packages.generator.mounts import SHARED_MEMORY_FOLDER, SHARED_MEMORY_VOLUME
 from webhook.packages.generator.passwords import with_passwords
 from webhook.packages.generator.presets import preset_variables, with_presets
 from webhook.packages.generator.resources import choose_resources
-from webhook.packages.generator.setting_paths import Settings, flatten, split_path
+from webhook.packages.generator.setting_paths import Settings, split_path
 from webhook.packages.generator.settings import check_data_format, with_settings
 from webhook.packages.generator.var_folder import keeps_var
-from webhook.packages.generator.volume_owner import keeps_files_private, prepares_volume
+from webhook.packages.generator.volume_owner import has_subfolder, keeps_files_private, prepares_volume
 from webhook.packages.hooks import hook_files
 from webhook.packages.images.habitat.description import DEFAULT_SHUTDOWN_SECONDS, Description, referenced_settings
+from webhook.packages.images.habitat.ports import config_value
 
 _KEPT_OPTIONS = ("gateway-auth", "config-update")
 """Earlier versions have printed these. Without them, the manifest would replace the pods of a running workload."""
@@ -91,7 +92,7 @@ def complete(
     workload = with_passwords(description, with_settings(workload, existing), existing)
     check_data_format(workload, existing)
     check_secrets(workload, existing)
-    has_own_probe = _has_own_probe(workload, running)
+    has_own_probe = _has_own_probe(running)
     workload = with_maintenance(replace(workload, has_own_probe=has_own_probe), flags, existing)
     workload = replace(
         workload,
@@ -108,6 +109,7 @@ def complete(
         has_headless_service=prints_headless_service(description, flags, existing),
         keeps_var=keeps_var(description, workload, existing),
         admits_only_namespace=_admits_only_namespace(workload, existing),
+        has_subfolder=has_subfolder(workload, running),
         never_pulls=_never_pulls(workload, running),
     )
     workload = replace(workload, prepares_volume=prepares_volume(description, workload, existing))
@@ -167,12 +169,16 @@ def _config_from_env(description: Description, flags: WorkloadOptions, running: 
     """Merge the flags into the entries of the running workload. A setting gets the type of its default."""
     if not flags.secret_settings:
         return ""
-    defaults, current = flatten(description.config or {}), running.option("config-from-env")
+    current, added = running.option("config-from-env"), {}
     entries = {entry.partition("=")[0]: entry for entry in current.replace(",", " ").split()}
-    added = {
-        setting.path: f"{setting.path}={setting.variable}{_TYPES.get(type(defaults.get(split_path(setting.path))), '')}"
-        for setting in flags.secret_settings
-    }
+    for setting in flags.secret_settings:
+        default = config_value(description.config, setting.path)
+        if isinstance(default, list | Mapping):
+            raise CommandError(
+                f"{setting.path} is a list or a table, and --config-from-secret sets only one value. Put the setting "
+                f"into the key {USER_TOML} of a Secret, and name that with --secret"
+            )
+        added[setting.path] = f"{setting.path}={setting.variable}{_TYPES.get(type(default), '')}"
     return current if added.items() <= entries.items() else ", ".join((entries | added).values())
 
 
@@ -203,12 +209,11 @@ def _env_settings(description: Description, workload: WorkloadOptions, running: 
     return {split_path(key): ports.get(key) or FROM_VARIABLE for key in keys}
 
 
-def _has_own_probe(workload: WorkloadOptions, running: StoredWorkload) -> bool:
+def _has_own_probe(running: StoredWorkload) -> bool:
     """Return whether the readiness probe has a form that `new` never prints, or was added by a patch."""
     probe, applied = mapping(running.container, "readinessProbe"), running.last_applied
-    is_retimed = is_printed_probe(mapping(applied.container, "readinessProbe"))
-    if is_retimed and workload.setup.ready_command and applied.ready_command == running.ready_command:
-        return False  # The plan's command gets our fixes, and `own_edits` keeps the timing.
+    if has_outdated_command(running):
+        return False  # It gets our fix, and `own_edits` keeps its timing.
     return bool(probe) and (
         not is_printed_probe(probe) or (bool(applied) and "readinessProbe" not in applied.container)
     )

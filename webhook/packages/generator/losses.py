@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from webhook.common.findings.links import DOCS_URL, MOVE_TO_VOLUME
-from webhook.common.objects.volumes import data_folder, outlives_pod
+from webhook.common.objects.volumes import data_folder, is_persistent, outlives_pod
 from webhook.common.runtime.errors import CommandError
 from webhook.packages.generator.comparison import replaces_pods
 from webhook.packages.generator.data_notes import (
@@ -54,7 +54,7 @@ def _conditions_for_claims(flags: WorkloadOptions, existing: Existing) -> Iterat
         yield f". Unless it has run with {durable.path}, also add {config_flag(durable.path, 'no')}, or it starts empty"
     if flags.setup.hooks:
         yield ". If it has run with the package's own hooks, also add --package-hooks"
-    if not existing.secret.values:
+    if flags.password_settings and not existing.secret.values:
         yield ". Its data may have a password that no Secret has any more: give it with --config-from-secret"
 
 
@@ -67,7 +67,7 @@ def check_manifest(
         *_leader_problems(description, workload, existing),
         *_split_problems(description, workload, running),
         *(() if running or existing.orphaned_claim else _problems_of_new(description, workload)),
-        *_only_copy_problems(description, workload, running, document),
+        *_only_copy_problems(description, workload, existing, document),
     )
     if problems:
         raise CommandError(problems[0])
@@ -126,24 +126,40 @@ def public_passwords(description: Description, workload: WorkloadOptions) -> lis
 
 
 def _only_copy_problems(
-    description: Description, workload: WorkloadOptions, running: StoredWorkload, document: Mapping[str, Any]
+    description: Description, workload: WorkloadOptions, existing: Existing, document: Mapping[str, Any]
 ) -> Iterator[str]:
-    """Yield a problem if a Deployment has data, and the manifest would serve its clients from an empty pod."""
-    has_data = workload.keeps_data and running.option("stateless") != "true"
-    if running.kind != "Deployment" or not (has_data and running.replicas) or joins_group(workload, running):
+    """Yield a problem if running pods have data, and the manifest would serve their clients from an empty pod."""
+    running, name = existing.workload, workload.name
+    if not workload.keeps_data or running.option("stateless") == "true":
         return
-    if workload.has_claims:
+    starts_stateful_set = workload.has_claims and (running.kind == "Deployment" or not running.replicas)
+    if starts_stateful_set and existing.deployment and workload.replicas:
+        if not joins_group(workload, existing.deployment):
+            yield (
+                f"{name} runs as a Deployment, and a StatefulSet would serve beside it, without its data. To keep the "
+                f"data, follow {MOVE_TO_VOLUME}. If it has none, delete the Deployment first"
+            )
+        return
+    is_safe = joins_group(workload, running) or _has_data_on_volume(description, workload, running)
+    if is_safe or running.kind != document["kind"] or not replaces_pods(document, running):
+        return
+    loss = "the manifest would replace the pod with the only copy of its data"
+    if not (workload.has_claims or workload.declines_storage):
         yield (
-            f"{workload.name} runs as a Deployment, and a StatefulSet would serve beside it, without its data. To keep "
-            f"the data, follow {MOVE_TO_VOLUME}. If it has none, delete the Deployment first"
+            f"{name} has no volume, and {loss}. To keep the data, follow {MOVE_TO_VOLUME}. If you do not need it, add "
+            "--storage none"
         )
-    elif not (workload.declines_storage or _has_volume(description, running)) and replaces_pods(document, running):
+    elif workload.has_claims and workload.plan.data_in_var and workload.var_flag is None:
         yield (
-            f"{workload.name} has no volume, and the manifest would replace the pod with the only copy of its data. To "
-            f"keep the data, follow {MOVE_TO_VOLUME}. If you do not need it, add --storage none"
+            f"{name} keeps its data in {workload.plan.data_in_var}, which is not on its volume, and {loss}. Save the "
+            "data, add --keep-var, and restore the data in the new pod"
         )
 
 
-def _has_volume(description: Description, running: StoredWorkload) -> bool:
-    is_mounted = outlives_pod(running.template, running.container, data_folder(description.package.name))
-    return is_mounted or bool(running.option("data-claim") or running.option("data-volume"))
+def _has_data_on_volume(description: Description, workload: WorkloadOptions, running: StoredWorkload) -> bool:
+    service, pod = description.package.name, running.template
+    if in_var := workload.plan.data_in_var:
+        return outlives_pod(pod, running.container, f"/hab/svc/{service}/{in_var}")
+    volume = running.option("data-volume")
+    is_named = running.option("data-claim") or (volume and is_persistent(pod, {"name": volume}))
+    return bool(is_named) or outlives_pod(pod, running.container, data_folder(service))

@@ -52,11 +52,15 @@ def _fenced_after(workload: WorkloadOptions) -> int | None:
     return self_fencing.DEFAULT_SECONDS if is_true else None
 
 
-def has_withdrawn_timeout(workload: WorkloadOptions, running: StoredWorkload) -> bool:
-    """Return whether a Redis still has the annotation that 0.11.0 has printed, together with that release's command."""
-    field, command = workload.plan.replication_field, running.ready_command
-    has_old_command = bool(field) and field in command and "aof_last_write_status" not in command
-    return has_old_command and running.option(UNHEALTHY_AFTER) == "25"
+def has_outdated_command(running: StoredWorkload) -> bool:
+    """Return whether a Redis has our readiness command from before 0.12.0, which misses a follower's full volume."""
+    command = running.ready_command
+    return "*PONG*master_link_status:up*" in command and "aof_last_write_status" not in command
+
+
+def has_withdrawn_timeout(running: StoredWorkload) -> bool:
+    """Return whether it also has the annotation that 0.11.0 has printed. One that the user adds later stays."""
+    return has_outdated_command(running) and running.option(UNHEALTHY_AFTER) == "25"
 
 
 def maintenance_notes(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:

@@ -12,6 +12,7 @@ from webhook.common.manifests.scalars import render_scalar
 from webhook.common.manifests.substitution import count_variables
 from webhook.common.manifests.write import entry_lines, flow_entry, item_lines
 from webhook.common.names.keys import SERVICE_USER
+from webhook.common.objects.owner_patches import SUBFOLDER
 from webhook.common.objects.raw import mapping, sequence
 from webhook.common.plans.model import Variable
 from webhook.inject import lifecycle
@@ -84,6 +85,8 @@ def _workload_lines(description: Description, workload: WorkloadOptions, ports: 
     yield from _pod_security(description, workload, ports)
     if workload.storage and workload.database and workload.database.needs_empty_volume:
         yield from _volume_cleaner(workload)
+    elif workload.has_subfolder:
+        yield from _subfolder_creator(workload)
     elif workload.cluster and workload.cluster.start_delay:
         yield from _start_delay(description, workload, workload.cluster.start_delay)
     yield "      containers:"
@@ -145,6 +148,17 @@ def _volume_cleaner(workload: WorkloadOptions) -> Iterator[str]:
     yield '          command: [/bin/sh, -c, "rmdir /data/lost+found || true"]'
     yield "          volumeMounts:"
     yield "            - {name: data, mountPath: /data}"
+    yield from _container_security(workload)
+
+
+def _subfolder_creator(workload: WorkloadOptions) -> Iterator[str]:
+    yield "      initContainers:"
+    yield "        # The service must own its data folder, and the root of a new volume belongs to root."
+    yield "        - name: create-data"
+    yield from _image(workload)
+    yield f"          command: [mkdir, -p, /volume/{SUBFOLDER}]"
+    yield "          volumeMounts:"
+    yield "            - {name: data, mountPath: /volume}"
     yield from _container_security(workload)
 
 

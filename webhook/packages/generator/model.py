@@ -122,6 +122,8 @@ class WorkloadOptions:
     """Whether the volume also has the service's folder var."""
     prepares_volume: bool = False
     """Whether the pods get the marker for which the webhook gives an empty volume to the service's user."""
+    has_subfolder: bool = False
+    """Whether the data is in a folder of the volume that a pod without root creates, and therefore owns."""
     keeps_files_private: bool = False
     """Whether that marker also asks that private files stay private."""
     shutdown_timeout: int | None = None

@@ -5,6 +5,8 @@ from typing import Any
 
 from webhook.common.manifests.write import flow_text
 from webhook.common.names.keys import HOOKS_FOLDER
+from webhook.common.objects.owner_patches import SUBFOLDER
+from webhook.common.objects.volumes import data_folder
 from webhook.common.plans.model import FILES_FOLDER
 from webhook.packages.generator.model import WorkloadOptions
 from webhook.packages.generator.var_folder import var_mount
@@ -26,8 +28,11 @@ def mount_lines(description: Description, workload: WorkloadOptions) -> Iterator
     if workload.setup.hooks:
         reason = "the Supervisor uses these hooks instead of the package's"
         yield f"          args: [--config-from={HOOKS_FOLDER}]  # {reason}"
-    if volumes or workload.keeps_var:
+    if volumes or workload.keeps_var or workload.has_subfolder:
         yield "          volumeMounts:"
+    if workload.has_subfolder:
+        mount = {"name": "data", "mountPath": data_folder(description.package.name), "subPath": SUBFOLDER}
+        yield f"            - {flow_text(mount)}"
     if workload.keeps_var:
         yield f"            - {flow_text(var_mount(description))}  # the volume also keeps this folder"
     for folder, volume in volumes.items():

@@ -64,7 +64,7 @@ def _notes_about_data(description: Description, workload: WorkloadOptions, exist
     yield from data_notes(description, workload, existing.workload)
     yield from cluster_notes(description, workload)
     yield from var_notes(description, workload, existing)
-    yield from owner_notes(description, workload, existing)
+    yield from owner_notes(workload, existing)
     yield from durability_notes(workload)
     yield from _volume_notes(workload, existing)
     yield from _unread_notes(workload, existing)

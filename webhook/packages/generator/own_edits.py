@@ -126,7 +126,7 @@ def _command_fields(
     yield from (path for path in (_option("package"), _option("data-volume")) if path in printed)
     if workload.plan.self_fencing and running.option(FENCED_AFTER) == str(DEFAULT_SECONDS):
         yield _option(FENCED_AFTER)
-    if has_withdrawn_timeout(workload, running):
+    if has_withdrawn_timeout(running):
         yield _option(UNHEALTHY_AFTER)
     if workload.secret_settings:
         yield _option("config-from-env")

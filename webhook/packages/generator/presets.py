@@ -46,13 +46,12 @@ def _has_login(workload: WorkloadOptions, running: StoredWorkload) -> bool:
         return any(running_reference(password, running) for password in login.passwords)
     paths = [path for password in login.passwords for path in password.settings]
     paths += [setting.path for setting in login.settings if setting.is_essential]
-    return _commanded_paths(workload, running).isdisjoint(map(split_path, paths))
+    own = {*parse_settings(workload.config_flags), *_paths_from_variables(workload, running)}
+    return own.isdisjoint(map(split_path, paths))
 
 
-def _commanded_paths(workload: WorkloadOptions, running: StoredWorkload) -> set[SettingPath]:
-    """Return the settings that a flag sets, or that come from a variable."""
-    keys = setting_keys(workload.config_from_env or running.option("config-from-env"))
-    return {*parse_settings(workload.config_flags), *map(split_path, keys)}
+def _paths_from_variables(workload: WorkloadOptions, running: StoredWorkload) -> set[SettingPath]:
+    return set(map(split_path, setting_keys(workload.config_from_env or running.option("config-from-env"))))
 
 
 def _fitting_presets(workload: WorkloadOptions, running: StoredWorkload) -> list[Preset]:
@@ -84,9 +83,12 @@ def _is_overridden(preset: Preset, workload: WorkloadOptions, running: StoredWor
         return False
     ours = {split_path(setting.path): setting.value for setting in preset.settings}
     live = parse_settings(running.option("config"))
-    if running.has_recommended and not preset.passwords and ours.items() <= live.items():
+    # A password from a variable still needs the preset's user.
+    passwords = {split_path(path) for password in preset.passwords for path in password.settings}
+    from_variables = _paths_from_variables(workload, running)
+    if running.has_recommended and passwords <= from_variables and ours.items() <= live.items():
         return False
-    own = live.keys() | _commanded_paths(workload, running)
+    own = {*live, *parse_settings(workload.config_flags), *(from_variables - passwords)}
     sources = map(running.option, ("config-secret", "config-map"))
     may_set_them = bool(workload.own_secret or workload.binds) or any(sources)
     return may_set_them or any(split_path(path) in own for path in preset.unless_settings)
@@ -118,7 +120,11 @@ def outdated_variables(workload: WorkloadOptions, running: StoredWorkload) -> It
 
 
 def preset_notes(workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
-    """Name the presets that the manifest lacks, because the workload runs, or may share its group."""
+    """Name the login and the presets that the manifest lacks."""
+    login = workload.plan.login
+    if not (existing.workload or _has_login(workload, existing.workload)):
+        for setting in (setting for setting in login.settings if setting.is_essential):
+            yield f"with your value of {setting.path}, the server gets no user: remove it, so that {setting.reason}"
     presets = _fitting_presets(workload, existing.workload)
     withheld = [preset.for_new for preset in presets if preset.for_new]
     link = f"{DOCS_URL}/clustered-services.md#recommended-settings"

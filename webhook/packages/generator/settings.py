@@ -63,7 +63,7 @@ def with_settings(workload: WorkloadOptions, existing: Existing) -> WorkloadOpti
     edited = {path: live.get(path) for path in live | printed if live.get(path) != printed.get(path)}
     # A password may come from an edit of the saved manifest, which looks like a flag that was removed.
     passwords = map(split_path, () if workload.own_secret else workload.password_settings)
-    edited |= {path: live[path] for path in passwords if path in live}
+    edited |= {path: live[path] for path in passwords if path in live and path not in workload.env_settings}
     # The user may have removed a setting because the group had another size.
     for path in _values(setup.settings_for(workload.replicas)).keys() - _values(setup.settings_for(running.replicas)):
         if path not in live:

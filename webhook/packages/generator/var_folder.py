@@ -43,7 +43,8 @@ def _keeps_var_of_running(description: Description, workload: WorkloadOptions, r
                 f"{workload.name} has its data in {folder}, so its pods would start empty. Remove --no-keep-var"
             )
         return workload.var_flag is not False
-    if not workload.var_flag or outlives_pod(running.template, running.container, folder):
+    is_moving = running.kind == "Deployment" and workload.var_flag is None and workload.plan.data_in_var
+    if not (workload.var_flag or is_moving) or outlives_pod(running.template, running.container, folder):
         return False  # The mount would hide what the user's own volume has there.
     if volume := running.volume_at(folder):
         raise CommandError(
