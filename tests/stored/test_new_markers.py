@@ -60,3 +60,20 @@ def test_generated_service_stays(again):
 def test_marked_volume_belongs_to_the_service(commit, template, is_private, again):
     injected = inject(again(commit, "acme/ledger", STORAGE, template=template).text).stdout
     assert ("SVC_USER" in injected, "chmod g=o" in injected) == (True, is_private)
+
+
+def test_login_group_and_subfolder_stay(again):
+    printed = again("ac5b4f63-login", "core/mariadb", "--restricted", "--name=billing")
+    secret = printed.objects["Secret"]
+    assert secret["type"] == "habitat.sh/passwords-a83177b5"
+    assert secret["stringData"] == {"password": "31139929b3a4d180ac604a1067c031fce161c2e08737a892"}
+    assert (printed.annotations["habitat.sh/group"], printed.container["volumeMounts"][0]["subPath"]) == (
+        "billing",
+        "service",
+    )
+
+
+def test_network_policy_and_setting_from_a_secret_stay(again):
+    printed = again("ac5b4f63-policy", "core/etcd")
+    assert printed.objects["NetworkPolicy"]["metadata"]["name"] == "etcd-own-namespace"
+    assert printed.annotations["habitat.sh/config-from-env"] == "etcd-token=SETTING_ETCD_TOKEN"
