@@ -8,6 +8,7 @@ from collections.abc import Callable
 import urllib3
 
 from testbed.manual.page import commands, restore_command
+from testbed.releases import LAST_RELEASE
 from testbed.services import containers, postgresql
 from testbed.services.clients import http_get
 from testbed.services.evidence import GATEWAY_PORT
@@ -142,7 +143,9 @@ def _move(run: Run) -> None:
         subprocess.run(command, shell=True, check=True, env=variables, cwd=folder, stdout=subprocess.DEVNULL)
 
     password = f"--config=superuser.password = {json.dumps(postgresql.PASSWORD)}"
-    old = start(run.new(POSTGRESQL, *_OPTIONS, "--package-hooks", "--replicas=1", password), 1)
+    old = start(
+        run.new(POSTGRESQL, *_OPTIONS, "--package-hooks", "--replicas=1", password, tree=tree_of(LAST_RELEASE)), 1
+    )
     old.fill()
     workload = run.new(POSTGRESQL, *_OPTIONS, "--name=moved", "--group=moved")
     postgresql.prepare(workload)

@@ -91,8 +91,8 @@ Supervisor hangs, and its node dies after 200 s:
   stateless, 3 pods: {seconds: 40, promised: 16, during: [ElectionHeld, SlowResponse, WaitingForLeader], reported_after: 4}
   stateless, 5 pods: {seconds: 70, promised: 32, during: [ElectionHeld, NodeLost, SlowResponse, WaitingForLeader], reported_after: 4, reason: 'The model has got the chart''s times for the Lease, which shifts its random delays'}
 volume refuses writes:
-  Redis, 3 pods: {seconds: 32, promised: 15}
-  Redis, 5 pods: {seconds: 32, promised: 32}
+  Redis, 3 pods: {seconds: 600, promised: 15, during: [NotServing], reported_after: 45, commands: {NotServing switchover: 6}, reason: 'Redis from `new` no longer has leader-unhealthy-after, which lost acknowledged writes. It pauses until the switchover that status prints.'}
+  Redis, 5 pods: {seconds: 600, promised: 32, during: [NotServing], reported_after: 45, commands: {NotServing switchover: 5}, reason: 'Redis from `new` no longer has leader-unhealthy-after, which lost acknowledged writes. It pauses until the switchover that status prints.'}
   PostgreSQL, 3 pods: {seconds: 6, promised: 10}
   PostgreSQL, 5 pods: {seconds: 6, before: [SynchronousPodsTogether]}
   own package, 3 pods: {seconds: 600, promised: 16, during: [NotServing], reported_after: 45, commands: {NotServing switchover: 3}}
@@ -100,8 +100,8 @@ volume refuses writes:
   stateless, 3 pods: {seconds: 0, promised: 16}
   stateless, 5 pods: {seconds: 0, promised: 32}
 volume freezes:
-  Redis, 3 pods: {seconds: 32, promised: 15}
-  Redis, 5 pods: {seconds: 32, promised: 32}
+  Redis, 3 pods: {seconds: 600, promised: 15, during: [NotServing], reported_after: 45, commands: {NotServing switchover: 6}, reason: 'Redis from `new` no longer has leader-unhealthy-after, which lost acknowledged writes. It pauses until the switchover that status prints.'}
+  Redis, 5 pods: {seconds: 600, promised: 32, during: [NotServing], reported_after: 45, commands: {NotServing switchover: 5}, reason: 'Redis from `new` no longer has leader-unhealthy-after, which lost acknowledged writes. It pauses until the switchover that status prints.'}
   PostgreSQL, 3 pods: {seconds: 48, promised: 10}
   PostgreSQL, 5 pods: {seconds: 48, before: [SynchronousPodsTogether]}
   own package, 3 pods: {seconds: 600, promised: 16, during: [NotServing], reported_after: 45, commands: {NotServing switchover: 3}}
@@ -271,8 +271,8 @@ Supervisor hangs, and its node dies after 200 s, without a controller:
   stateless, 3 pods: {seconds: 120, two_leaders: true, promised: 16, during: [ControllerDown, NotServing], reported_after: 39}
   stateless, 5 pods: {seconds: 120, two_leaders: true, promised: 32, during: [ControllerDown, NotServing], reported_after: 39}
 volume refuses writes, without a controller:
-  Redis, 3 pods: {seconds: 136, promised: 15, during: [ControllerDown, NotServing], reported_after: 45, commands: {NotServing switchover: 17}}
-  Redis, 5 pods: {seconds: 136, promised: 32, during: [ControllerDown, NotServing], reported_after: 45, commands: {NotServing switchover: 16}}
+  Redis, 3 pods: {seconds: 600, promised: 15, during: [ControllerDown, NotServing], reported_after: 45, commands: {NotServing switchover: 17}, reason: 'Redis from `new` no longer has leader-unhealthy-after, which lost acknowledged writes. It pauses until the switchover that status prints.'}
+  Redis, 5 pods: {seconds: 600, promised: 32, during: [ControllerDown, NotServing], reported_after: 45, commands: {NotServing switchover: 16}, reason: 'Redis from `new` no longer has leader-unhealthy-after, which lost acknowledged writes. It pauses until the switchover that status prints.'}
   PostgreSQL, 3 pods: {seconds: 134, promised: 10, during: [ControllerDown, NotServing], reported_after: 45}
   PostgreSQL, 5 pods: {seconds: 134, before: [SynchronousPodsTogether], during: [ControllerDown, NotServing], reported_after: 45}
   own package, 3 pods: {seconds: 600, promised: 16, during: [ControllerDown, NotServing], reported_after: 45, commands: {NotServing switchover: 13}}
@@ -280,8 +280,8 @@ volume refuses writes, without a controller:
   stateless, 3 pods: {seconds: 0, promised: 16}
   stateless, 5 pods: {seconds: 0, promised: 32}
 volume freezes, without a controller:
-  Redis, 3 pods: {seconds: 136, promised: 15, during: [ControllerDown, NotServing], reported_after: 45, commands: {NotServing switchover: 17}}
-  Redis, 5 pods: {seconds: 136, promised: 32, during: [ControllerDown, NotServing], reported_after: 45, commands: {NotServing switchover: 16}}
+  Redis, 3 pods: {seconds: 600, promised: 15, during: [ControllerDown, NotServing], reported_after: 45, commands: {NotServing switchover: 17}, reason: 'Redis from `new` no longer has leader-unhealthy-after, which lost acknowledged writes. It pauses until the switchover that status prints.'}
+  Redis, 5 pods: {seconds: 600, promised: 32, during: [ControllerDown, NotServing], reported_after: 45, commands: {NotServing switchover: 16}, reason: 'Redis from `new` no longer has leader-unhealthy-after, which lost acknowledged writes. It pauses until the switchover that status prints.'}
   PostgreSQL, 3 pods: {seconds: 132, promised: 10, during: [ControllerDown, NotServing], reported_after: 50}
   PostgreSQL, 5 pods: {seconds: 132, before: [SynchronousPodsTogether], during: [ControllerDown, NotServing], reported_after: 50}
   own package, 3 pods: {seconds: 600, promised: 16, during: [ControllerDown, NotServing], reported_after: 45, commands: {NotServing switchover: 13}}
