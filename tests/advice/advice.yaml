@@ -566,7 +566,7 @@ advice:
     [--clusterip, --no-recommended, --ready-command, --recommended, --tcp, kubectl create]
   packages/generator/headless_service._AWAIT_PORT: [--ready-command]
   packages/generator/losses.check_known: [--assume-new, --offline]
-  packages/generator/losses._conditions_for_claims: [--config, --config-from-secret, --package-hooks]
+  packages/generator/losses._conditions_for_claims: [--config, --config-from-secret, --package-hooks, --restricted]
   packages/generator/losses._leader_problems: [--package-hooks, --ready-command, --storage, --topology]
   packages/generator/losses._split_problems: [--clustered]
   packages/generator/losses._problems_of_new: [--config-from-secret, --storage]

@@ -42,7 +42,7 @@
 # Safeguards that are weakened only in `new` or in the engine.
 - {chosen: true, function: webhook.packages.generator.maintenance.with_maintenance, old: "workload.replicas == 1", new: "True", seed: 94}
 - {chosen: true, function: webhook.inject.probes._for_data, old: "DATA_LIVENESS_SECONDS", new: "30", seed: 17}
-- {chosen: true, function: webhook.packages.generator.manifest._disruption_budget, old: "'  maxUnavailable: 1'", new: "'  maxUnavailable: 2'", seed: 10}
+- {chosen: true, function: webhook.packages.generator.other_objects._disruption_budget, old: "'  maxUnavailable: 1'", new: "'  maxUnavailable: 2'", seed: 10}
 - {chosen: true, function: webhook.packages.generator.manifest._readiness_probe, old: "_PROBE_TIMING", new: "_PROBE_TIMING | {'failureThreshold': 60}", seed: 270}
 - {chosen: true, function: webhook.inject.lifecycle.write, old: "can_wait", new: "False", seed: 22}
 - {chosen: true, function: webhook.inject.lifecycle._default_seconds, old: "LEADER_SLEEP_SECONDS", new: "0", seed: 10}

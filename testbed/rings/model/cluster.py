@@ -55,6 +55,8 @@ class Setup:
     probes_replication: bool = True
     declares_replication: bool = False
     """Whether the pods have habitat.sh/checks-replication."""
+    unhealthy_after: int = 0
+    """The value of habitat.sh/leader-unhealthy-after that the user has added, if any."""
     min_ready_seconds: float = MIN_READY_SECONDS
 
     @property
@@ -107,6 +109,7 @@ class Cluster:
             elects_leader=setup.elects_leader,
             probes_replication=setup.probes_replication and not setup.stateless,
             declares_replication=setup.declares_replication,
+            unhealthy_after=setup.unhealthy_after,
             volume=setup.volume,
             stateless=setup.stateless,
             own_state=setup.own_state,

@@ -46,6 +46,7 @@ class Template:
     probes_replication: bool = False
     """Whether the container has its own readiness probe, which passes once the service has caught up."""
     declares_replication: bool = False
+    unhealthy_after: int = 0
     volume: Volume = Volume.NONE
     stateless: bool = False
     own_state: OwnState = OwnState.NONE
@@ -79,6 +80,7 @@ class Template:
             has_claims=self.volume is Volume.CLAIM,
             ready_command=self.probes_replication,
             stateless=self.stateless,
+            unhealthy_after=self.unhealthy_after,
         )
 
 

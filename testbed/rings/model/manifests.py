@@ -63,7 +63,14 @@ class Manifests:
 
 @cache
 def manifests(
-    ident: str, *, replicas: int, elects_leader: bool, has_claims: bool, ready_command: bool, stateless: bool
+    ident: str,
+    *,
+    replicas: int,
+    elects_leader: bool,
+    has_claims: bool,
+    ready_command: bool,
+    stateless: bool,
+    unhealthy_after: int = 0,
 ) -> Manifests:
     """Return the result of a line with these flags, even of one that `new` accepts only for a running workload."""
     origin, name, version = ident.split("/")
@@ -100,6 +107,8 @@ def manifests(
     pod = {"apiVersion": "v1", "kind": "Pod", **workload["spec"]["template"]}
     if stateless:
         pod["metadata"]["annotations"][PREFIX + "stateless"] = "true"
+    if unhealthy_after:
+        pod["metadata"]["annotations"][PREFIX + "leader-unhealthy-after"] = str(unhealthy_after)
     if has_claims:  # The StatefulSet's controller adds this.
         pod["spec"].setdefault("volumes", []).append({"name": "data", "persistentVolumeClaim": {"claimName": "data"}})
     container, outcome = injected(pod)

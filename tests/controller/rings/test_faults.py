@@ -61,7 +61,8 @@ def test_leader_that_was_not_ready_for_lack_of_a_majority_stays_when_that_return
 
 
 def test_leader_that_stays_unready_is_replaced_although_it_keeps_losing_its_majority() -> None:
-    setup = Setup(("n0", "n1"), stateful_set=True, volume=Volume.CLAIM, package=Package(fenced_after=12))
+    package = Package(fenced_after=12)
+    setup = Setup(("n0", "n1"), stateful_set=True, volume=Volume.CLAIM, package=package, unhealthy_after=25)
     run = Run(History(0, setup, ()))
     with closing(run.cluster) as cluster:
         assert cluster.wait(lambda: cluster.workload.is_available)

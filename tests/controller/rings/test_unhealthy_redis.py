@@ -1,4 +1,4 @@
-"""A Redis from `new` replaces a leader that cannot store a write, and no other one, in virtual time."""
+"""With `leader-unhealthy-after`, a Redis replaces a leader that cannot store a write, and no other one."""
 
 from contextlib import closing
 from dataclasses import replace
@@ -10,7 +10,7 @@ from testbed.rings.faults.history import History
 from testbed.rings.faults.runner import Run
 from testbed.rings.faults.steps import FOLLOWER, LAST_FOLLOWER, LEADER, Step
 
-REDIS = GROUPS["Redis, 3 pods"]
+REDIS = replace(GROUPS["Redis, 3 pods"], unhealthy_after=25)
 
 
 def leaders(steps, seconds, **package):
@@ -35,3 +35,8 @@ def test_leader_stays_during_a_slow_first_copy():
 @pytest.mark.parametrize("action", ["refuse_writes", "freeze_volume"])
 def test_leader_stays_if_all_volumes_fail(action):
     assert leaders([Step(0, action, role) for role in (FOLLOWER, LAST_FOLLOWER, LEADER)], 300) == (1, False)
+
+
+@pytest.mark.parametrize("action", ["refuse_writes", "freeze_volume"])
+def test_leader_is_replaced_if_only_its_volume_fails(action):
+    assert leaders([Step(0, action, LEADER)], 60) == (2, True)

@@ -69,6 +69,8 @@ def test_claims_of_a_database_alone_do_not_say_how_it_has_stored_its_data(new, a
     api[CLAIM] = [{"metadata": {"name": "data-redis-0"}}]
     api["secrets/redis-passwords"] = secret({"password": "a", "user.toml": 'requirepass = "a"\nmasterauth = "a"'})
     assert """also add --config 'appendonly = "no"', or it starts empty""" in refusal(new("core/redis"))
+    api[CLAIM].append({"metadata": {"name": "data-mariadb-0"}})
+    assert "Use --restricted only if it has run with that flag" in refusal(new("core/mariadb"))
     printed = new("core/redis", "--assume-new", '--config=appendonly = "no"')
     assert (printed.config, printed.objects["Secret"]["stringData"]["password"]) == ({"appendonly": "no"}, "a")
 

@@ -1,8 +1,11 @@
 """What `new` adds for failovers and drains, and that a running workload gets it only on request."""
 
+from types import SimpleNamespace
+
 import pytest
 
-from tests.packages.generator.test_new_existing import OWN_GROUP, POSTGRESQL, REDIS, WEB, api, new
+from tests.packages.generator.test_new_existing import OWN_GROUP, POSTGRESQL, REDIS, WEB, Printed, api, new
+from tests.stored import load_archives
 from webhook.common.plans.catalog import find_plan
 
 __all__ = ["api", "new"]
@@ -97,16 +100,27 @@ def test_redis_pauses_unless_its_user_prefers_availability(new, api):
     assert new(*REDIS).apply(api).annotations[UNHEALTHY] == new(*REDIS).annotations[UNHEALTHY] == "25"
 
 
+def released_redis(seconds, timeout):
+    running = Printed(SimpleNamespace(exit_code=0, stdout=load_archives("workloads")["0.11.0"]["redis"], stderr=""))
+    running.annotations[UNHEALTHY], running.container["readinessProbe"]["timeoutSeconds"] = seconds, timeout
+    return running
+
+
 @pytest.mark.parametrize("timeout", [5, 20])
 @pytest.mark.parametrize(("seconds", "kept"), [("25", None), ("90", "90")])
 def test_redis_loses_the_time_that_was_printed_and_gets_the_new_command(seconds, kept, timeout, new, api):
-    current, running = new(*REDIS), new(*REDIS)
-    running.container["readinessProbe"]["exec"]["command"][-1] = "case $reply in *PONG*master_link_status:up*) esac"
-    running.annotations[UNHEALTHY], running.container["readinessProbe"]["timeoutSeconds"] = seconds, timeout
-    running.apply(api)
+    current = new(*REDIS)
+    released_redis(seconds, timeout).apply(api)
     again = new(*REDIS)
     assert (again.annotations.get(UNHEALTHY), f"removes {UNHEALTHY}" in again.notes) == (kept, not kept)
     assert again.container["readinessProbe"] == current.container["readinessProbe"] | {"timeoutSeconds": timeout}
+
+
+def test_redis_keeps_a_command_that_its_user_has_edited(new, api):
+    running = released_redis("25", 20)
+    running.container["readinessProbe"]["exec"]["command"][-1] += "[ ! -e /tmp/stop ]"
+    running.apply(api)
+    assert new(*REDIS).container["readinessProbe"] == running.container["readinessProbe"]
 
 
 def test_running_group_adopts_a_restart_delay_only_with_the_flag(new, api):

@@ -78,7 +78,8 @@ def test_package_that_must_own_its_data_gets_a_folder_of_its_own_without_root(ne
     patch = subfolder_patch(first.container, [mount])
     assert first.spec["initContainers"] == patch["initContainers"]
     assert patch["containers"][0]["volumeMounts"][0] in first.container["volumeMounts"]
-    assert (inject(first.text, "--strict").exit_code, new("core/mariadb", "--restricted").text) == (0, first.text)
+    again = new("core/mariadb", "--restricted")
+    assert (inject(first.text, "--strict").exit_code, again.text, "keeps" in again.notes) == (0, first.text, False)
 
 
 @pytest.mark.parametrize(

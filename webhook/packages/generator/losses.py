@@ -52,6 +52,8 @@ def check_known(flags: WorkloadOptions, existing: Existing, *, assume_new: bool)
 def _conditions_for_claims(flags: WorkloadOptions, existing: Existing) -> Iterator[str]:
     if durable := flags.durable_format:
         yield f". Unless it has run with {durable.path}, also add {config_flag(durable.path, 'no')}, or it starts empty"
+    if flags.plan.must_own_data:
+        yield ". Use --restricted only if it has run with that flag, which stores the data in a subdirectory"
     if flags.setup.hooks:
         yield ". If it has run with the package's own hooks, also add --package-hooks"
     if flags.password_settings and not existing.secret.values:

@@ -5,6 +5,7 @@ A running workload gets none of these without --recommended: they restart its po
 
 from collections.abc import Iterator
 from dataclasses import replace
+from zlib import crc32
 
 from webhook.common.findings.links import DOCS_URL
 from webhook.common.objects.raw import mapping
@@ -21,6 +22,9 @@ RESTART_DELAY_SECONDS = 10
 
 RESTART_DELAY_VERSION = "1.6.491"
 """The first Supervisor with the flags (testbed/supervisor.md#services). An older one exits before it touches data."""
+
+_OUTDATED_COMMANDS = (646078465, 1838725929)
+"""The checksums of Redis's readiness command in 0.11.0, without its timer, and with it. An edited one is the user's."""
 
 _FENCING_URL = f"{DOCS_URL}/leaders.md#services-that-fence-themselves"
 
@@ -53,14 +57,15 @@ def _fenced_after(workload: WorkloadOptions) -> int | None:
 
 
 def has_outdated_command(running: StoredWorkload) -> bool:
-    """Return whether a Redis has our readiness command from before 0.12.0, which misses a follower's full volume."""
-    command = running.ready_command
-    return "*PONG*master_link_status:up*" in command and "aof_last_write_status" not in command
+    """Return whether a Redis has the readiness command of 0.11.0, which passes for a follower that cannot write."""
+    return crc32(running.ready_command.encode(errors="replace")) in _OUTDATED_COMMANDS
 
 
 def has_withdrawn_timeout(running: StoredWorkload) -> bool:
-    """Return whether it also has the annotation that 0.11.0 has printed. One that the user adds later stays."""
-    return has_outdated_command(running) and running.option(UNHEALTHY_AFTER) == "25"
+    """Return whether a Redis has the annotation that 0.11.0 has printed. One that the user adds later stays."""
+    command = running.ready_command
+    is_old = "*PONG*master_link_status:up*" in command and "aof_last_write_status" not in command
+    return is_old and running.option(UNHEALTHY_AFTER) == "25"
 
 
 def maintenance_notes(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:

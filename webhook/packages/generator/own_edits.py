@@ -64,8 +64,9 @@ def keep_own_edits(
         _check_patches(workload, printed, live, applied)
 
     decided = set(_command_fields(description, workload, running, printed, live))
-    kept = {path: value for path, value in live.items() if printed.get(path) != value and not _is_below(path, decided)}
-    kept |= _patch_images(workload, running, live)
+    own = {path: value for path, value in live.items() if not _is_below(path, decided)}
+    own |= _patch_images(workload, running, live)
+    kept = {path: value for path, value in own.items() if printed.get(path) != value}
     if not kept:
         return manifest, []
     # Another order of variables or volumes would cause a rollout.
