@@ -65,6 +65,7 @@ from testbed.services import (
     schedule,
     stopping,
     stopping_databases,
+    two_groups,
     upgrade,
     volume,
     web,
@@ -115,7 +116,7 @@ from webhook.packages.images.oci.errors import RegistryError
 
 MODULES = (operations, cuts, web, volume, outage, data, availability, fencing, restarts, edits, new_again, upgrade)
 MODULES += (gateway, orders, postgresql_lifecycle, binds, first, bound_databases, age, configuration, charts)
-MODULES += (fields, own_builder, rollouts)
+MODULES += (fields, own_builder, rollouts, two_groups)
 MODULES += (stopping, stopping_databases, probes)
 MODULES += (config_sources, config_from_env, applied)
 MODULES += (bind_restarts, bind_edits, saved_state, own_elections, restores)

@@ -263,7 +263,7 @@ changes:
     followed: testbed/services/procedures/keys.py procedures/keys/move
   habitat-webhook switchover:
     also: Writes pause, and clients of the old leader have to reconnect.
-    followed: testbed/services/hazards/redis_volumes.py hazards/redis-volume/read-only/running
+    followed: testbed/services/hazards/redis_volumes.py hazards/redis-volume/read-only/default
   helm upgrade:
     also: With the chart of another version, it also upgrades the installation.
     followed: testbed/services/installation/limits.py installation/locked-out, only to a Ready pod

@@ -22,7 +22,7 @@ from testbed.services.scenario import Batch, Run, Scenario
 from testbed.services.workload import LEADER, REPLICAS, Workload, host_volumes, until
 
 FAILOVER_SECONDS, LOAD_SECONDS, KEYS = 90, 120, 1200
-STALL_SECONDS, WAITING_CLIENTS = 55, 20
+STALL_SECONDS, FULL_SECONDS, WAITING_CLIENTS = (20, 55, 150), 55, 20
 ARRIVAL_SECONDS = 90
 """The user reads `status` after this time, when the followers have given up a frozen leader."""
 UNHEALTHY_AFTER = "habitat.sh/leader-unhealthy-after"
@@ -84,7 +84,7 @@ def _broken_leader(run: Run, fault: Fault, *, is_annotated: bool) -> None:
     run.record(result)
 
 
-def _stalled_leader(run: Run) -> None:
+def _stalled_leader(run: Run, seconds: int) -> None:
     """Freeze the leader's volume while clients wait. When it wakes, it acknowledges each of their writes."""
     workload, result = run.new(PUBLIC_REDIS, "--topology=leader", "--storage=1Gi"), Result(run.scenario.name)
     group = _start(run, workload)
@@ -94,12 +94,14 @@ def _stalled_leader(run: Run) -> None:
 
     def write(number: int) -> str:
         time.sleep(number)
-        with contextlib.closing(Redis(leader.address, timeout=2 * STALL_SECONDS)) as client:
+        with contextlib.closing(Redis(leader.address, timeout=seconds + 60)) as client:
             return f"key:{number}" if client("SET", f"key:{number}", "value") == "OK" else ""
 
     with ThreadPoolExecutor(WAITING_CLIENTS) as pool, disks.frozen(volume):
         writes = [pool.submit(write, number) for number in range(WAITING_CLIENTS)]
-        time.sleep(STALL_SECONDS)
+        time.sleep(seconds)
+        if seconds >= FULL_SECONDS:  # After a shorter time, the kubelet may not have counted three failed probes.
+            _require_error(run, result)
     keys = [each.result() for each in writes if not each.exception()]
     group.settle()
     lost = [key for key in keys if redis(workload.leader().address, "GET", key) != "value"]
@@ -108,23 +110,35 @@ def _stalled_leader(run: Run) -> None:
     run.record(result)
 
 
-def _broken_followers(run: Run) -> None:
-    """Let the volumes of the followers refuse writes, and later that of the leader."""
+def _full_volumes(run: Run, *, is_leader_first: bool) -> None:
+    """Fill the volume of the leader and those of the followers, in one order or the other."""
     workload, result = run.new(PUBLIC_REDIS, "--topology=leader", "--storage=1Gi"), Result(run.scenario.name)
     group = _start(run, workload)
     group.settle()
     group.fill()
-    leader = workload.leader()
+    leader = workload.leader().name
     volumes = {pod.name: next((run.scratch / run.namespace).glob(f"*-{pod.name}")) for pod in workload.pods()}
+    first = {leader} if is_leader_first else volumes.keys() - {leader}
     with group.writes(5) as result.traffic:
+        ((key, traffic),) = group.clients.items()
         with contextlib.ExitStack() as faults:
-            for name in volumes.keys() - {leader.name}:
+            for name in first:
                 faults.enter_context(_full(volumes[name]))
-            until("the followers to leave", lambda: [pod.name for pod in workload.pods() if pod.ready] == [leader.name])
-            faults.enter_context(_full(volumes[leader.name]))
-            time.sleep(STALL_SECONDS)
+            until("those pods to leave", lambda: not any(pod.ready for pod in workload.pods() if pod.name in first))
+            for name in volumes.keys() - first:
+                faults.enter_context(_full(volumes[name]))
+            time.sleep(FULL_SECONDS)
+            _require_error(run, result)
         group.judge_recovery(result)
+    lost = lost_writes(replication, workload.leader().address, key, traffic)
+    result.require(not lost, f"{len(lost)} acknowledged writes were lost")
+    if result.lost:
+        result.lost = result.lost[0], len(lost)
     run.record(result)
+
+
+def _require_error(run: Run, result: Result) -> None:
+    result.require(run.status().returncode == 1, "`status` reported no error")
 
 
 @contextlib.contextmanager
@@ -215,8 +229,14 @@ SCENARIOS = [
         for name, fault in (("read-only", _read_only), ("frozen", disks.frozen))
         for kind, has in (("annotated", True), ("default", False))
     ),
-    _scenario("stalled", _stalled_leader, "Redis that pauses"),
-    _scenario("full", _broken_followers, "Redis that pauses"),
+    *(
+        _scenario(f"stalled/{seconds}", functools.partial(_stalled_leader, seconds=seconds), "Redis that pauses")
+        for seconds in STALL_SECONDS
+    ),
+    *(
+        _scenario(f"full/{name}", functools.partial(_full_volumes, is_leader_first=is_first), "Redis that pauses")
+        for name, is_first in (("leader-first", True), ("followers-first", False))
+    ),
     _scenario("frozen/successor", _frozen_successor, "frozen Redis successor"),
     _scenario("loading", _loading, "slow Redis"),
     _scenario("first-copy", _first_copy, "slow Redis"),
