@@ -100,24 +100,28 @@ class RelatedObjects:
         """Yield what `status` would report about the pods of a workload after the files are applied."""
         if (spec := reviewed.outcome.spec) is None:
             return
-        pod = _started_pod(reviewed)
-        for bind in pod.service_binds:
-            yield from map(describe_bind, self._bind_problems(spec.options, pod, bind))
-        found = {source: raw for source in sources(pod) if (raw := self._find_config(source))}
-        yield from source_findings([pod], {source: SourceVersion.read(source.kind, found[source]) for source in found})
+        options, namespace = spec.options, reviewed.context.namespace
+        if options.bind or options.config_map or options.config_secret or options.files_secret:
+            yield from self._bind_and_source_findings(options, _started_pod(reviewed))
         for source, key in dict.fromkeys(_required_keys(reviewed)):
             if (raw := self._find(*source)) and key not in {*mapping(raw, "data"), *mapping(raw, "binaryData")}:
                 reason = missing_key(source.kind, source.name, key)
                 yield Finding(reason.cause, reason.message, advice="Add the key, or correct the name.")
         has_own_token = spec.gateway is Gateway.OWN_TOKEN
         variables = ConfigVariables.read(
-            entry_variables(spec.options), reviewed.injected_container, has_own_token=has_own_token
+            entry_variables(options), reviewed.injected_container, has_own_token=has_own_token
         )
-        for reason in dict.fromkeys(variables.problems(partial(self._values, pod.namespace), _PLACEHOLDER.search)):
+        for reason in dict.fromkeys(variables.problems(partial(self._values, namespace), _PLACEHOLDER.search)):
             if reason.cause in (Cause.CONFIG_VARIABLE, Cause.TOKEN_EMPTY):  # A missing key is reported above.
                 yield Finding(reason.cause, reason.message)
-        yield from self._overridden_settings(spec.options, pod)
         yield from self._unresolved_members(reviewed)
+
+    def _bind_and_source_findings(self, options: Options, pod: RingPod) -> Iterator[Finding]:
+        for bind in pod.service_binds:
+            yield from map(describe_bind, self._bind_problems(options, pod, bind))
+        found = {source: raw for source in sources(pod) if (raw := self._find_config(source))}
+        yield from source_findings([pod], {source: SourceVersion.read(source.kind, found[source]) for source in found})
+        yield from self._overridden_settings(options, pod)
 
     def _unresolved_members(self, reviewed: ReviewedWorkload) -> Iterator[Finding]:
         namespace, name = reviewed.context.namespace, clustering_of(reviewed).members_service
