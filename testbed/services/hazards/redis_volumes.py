@@ -94,7 +94,7 @@ def _stalled_leader(run: Run, seconds: int) -> None:
 
     def write(number: int) -> str:
         time.sleep(number)
-        with contextlib.closing(Redis(leader.address, timeout=seconds + 60)) as client:
+        with contextlib.closing(Redis(leader.address, timeout=seconds + START_SECONDS)) as client:
             return f"key:{number}" if client("SET", f"key:{number}", "value") == "OK" else ""
 
     with ThreadPoolExecutor(WAITING_CLIENTS) as pool, disks.frozen(volume):
