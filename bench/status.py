@@ -1,4 +1,4 @@
-"""Time `habitat-webhook status` beside an earlier commit, on a real API server with many pods that do not run."""
+"""Time `habitat-webhook status` beside an earlier commit, on a real API server with up to 10,000 pods."""
 
 import argparse
 import os
@@ -7,6 +7,8 @@ import subprocess
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from itertools import pairwise
 from pathlib import Path
 from typing import Any
 
@@ -18,14 +20,16 @@ from testbed.samples.ring_pods import injected_pod, stored
 from testbed.services.product import tree_of
 
 _PODS_PER_WORKLOAD = 10
-_WAIT_SECONDS = 65
-"""`status` gives a new pod a minute to start."""
+_PODS_PER_NAMESPACE = 100
+_SIZES = (1000, 3000, 10_000)
 
 _COUNTING = """
-import atexit, runpy, sys, urllib3
+import atexit, resource, runpy, sys, urllib3
 calls, urlopen = [], urllib3.HTTPConnectionPool.urlopen
 urllib3.HTTPConnectionPool.urlopen = lambda *args, **options: calls.append(args[2]) or urlopen(*args, **options)
-atexit.register(lambda: print(len(calls), sum("continue=" in url for url in calls), file=sys.stderr))
+usage = lambda: resource.getrusage(resource.RUSAGE_SELF)
+pages = lambda: sum("continue=" in url for url in calls)
+atexit.register(lambda: print(usage().ru_utime, usage().ru_maxrss, len(calls), pages(), file=sys.stderr))
 runpy.run_module("webhook", run_name="__main__")
 """
 
@@ -36,11 +40,27 @@ _STUCK_STATES: tuple[dict[str, Any], ...] = (
 )
 
 
-def _create_pod(cluster: Cluster, namespace: str, number: int) -> None:
-    """Create a pod. Every tenth workload is stuck, and its pods have an Event and an unbound claim."""
-    workload, root = number // _PODS_PER_WORKLOAD, f"/api/v1/namespaces/{namespace}"
-    name, is_stuck = f"web{workload}-{number}", workload % 10 == 0
-    bare = injected_pod(name, namespace, group=f"web{workload}", discovery="none")
+def _namespace_of(number: int) -> str:
+    return f"team-{number // _PODS_PER_NAMESPACE:03}"
+
+
+def _create_pod(cluster: Cluster, number: int) -> None:
+    """Create a pod. Every tenth workload is stuck, and its pods have an Event and an unbound claim.
+
+    Two pods share a ConfigMap, and a workload binds to a Service. The last pod of each size lacks its ConfigMap.
+    """
+    namespace, workload = _namespace_of(number), number // _PODS_PER_WORKLOAD
+    root, name, is_stuck = f"/api/v1/namespaces/{namespace}", f"web{workload}-{number}", workload % 10 == 0
+    settings = "missing" if number + 1 in _SIZES else f"settings-{number // 2}"
+    if number % 2 == 0:
+        cluster.administer(
+            "POST", f"{root}/configmaps", {"metadata": {"name": settings}, "data": {"user.toml": "a = 1"}}
+        )
+    if number % _PODS_PER_WORKLOAD == 0:
+        spec = {"type": "ExternalName", "externalName": "db.example.com", "ports": [{"port": 5432}]}
+        cluster.administer("POST", f"{root}/services", {"metadata": {"name": f"db{workload}"}, "spec": spec})
+    options = {"group": f"web{workload}", "config_map": settings, "bind": f"db:service/db{workload}"}
+    bare = injected_pod(name, namespace, discovery="services", **options)
     pod = stored(bare, f"10.1.{number // 250}.{number % 250 + 1}", running=not is_stuck, owner=f"web{workload}")
     pod["metadata"]["ownerReferences"][0]["uid"] = f"owner-{workload}"
     del pod["metadata"]["resourceVersion"]
@@ -59,44 +79,48 @@ def _create_pod(cluster: Cluster, namespace: str, number: int) -> None:
     cluster.administer("POST", f"{root}/events", event | {"metadata": {"name": name}, "involvedObject": regarding})
 
 
-def _run(tree: Path, kubeconfig: Path, namespace: str) -> tuple[float, int, int]:
-    """Return the seconds of one run, its requests, and how many of those fetch a further page of a list."""
-    command = [sys.executable, "-c", _COUNTING, "status", "-n", namespace]
-    began = time.perf_counter()
-    environment = os.environ | {"KUBECONFIG": str(kubeconfig)}
+def _run(tree: Path, kubeconfig: Path, last_namespace: str) -> tuple[float, ...]:
+    """Return the seconds of a run, its CPU time, KiB, requests, and further pages, and whether the fault is found."""
+    began, environment = time.perf_counter(), os.environ | {"KUBECONFIG": str(kubeconfig)}
+    command = [sys.executable, "-c", _COUNTING, "status", "-A"]
     result = subprocess.run(command, cwd=tree, env=environment, capture_output=True, text=True, check=False)
     assert "SupervisorExits" in result.stdout, result.stdout + result.stderr
-    requests, pages = map(int, result.stderr.split()[-2:])
-    return time.perf_counter() - began, requests, pages
+    has_found = f"the ConfigMap {last_namespace}/missing does not exist" in result.stdout
+    return time.perf_counter() - began, *map(float, result.stderr.split()[-4:]), has_found
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--compare", default=LAST_RELEASE, metavar="COMMIT", help="the reference (the last release)")
-    parser.add_argument("--rounds", type=int, default=9, help="runs of each version, in turn (9)")
+    parser.add_argument("--rounds", type=int, default=3, help="runs of each version, in turn (3)")
     arguments = parser.parse_args()
-    trees, sizes = {"this tree": ROOT, arguments.compare: tree_of(arguments.compare)}, (300, 1000, 3000)
+    trees = {"this tree": ROOT, arguments.compare: tree_of(arguments.compare)}
     # No controller may collect the pods, whose owners and node do not exist.
     plane = ControlPlane(
         nodes=0, controllers_flags=["--controllers=serviceaccount-controller,persistentvolume-binder-controller"]
     )
     with plane as cluster, ThreadPoolExecutor(4) as pool:
-        for size in sizes:
-            namespace = f"pods-{size}"
-            cluster.administer("POST", "/api/v1/namespaces", {"metadata": {"name": namespace}})
-            accounts = f"/api/v1/namespaces/{namespace}/serviceaccounts"
-            cluster.wait("the default ServiceAccount", lambda path=accounts: cluster.administer("GET", path)["items"])
-            list(pool.map(_create_pod, [cluster] * size, [namespace] * size, range(size)))
-        time.sleep(_WAIT_SECONDS)
-        for size in sizes:
+        for before, size in pairwise((0, *_SIZES)):
+            for namespace in map(_namespace_of, range(before, size, _PODS_PER_NAMESPACE)):
+                cluster.administer("POST", "/api/v1/namespaces", {"metadata": {"name": namespace}})
+                accounts = f"/api/v1/namespaces/{namespace}/serviceaccounts"
+                cluster.wait(
+                    "the default ServiceAccount", lambda path=accounts: cluster.administer("GET", path)["items"]
+                )
+            list(pool.map(partial(_create_pod, cluster), range(before, size)))
+            last = _namespace_of(size - 1)
             rounds = [
-                [_run(tree, cluster.kubeconfig, f"pods-{size}") for tree in trees.values()]
-                for _ in range(arguments.rounds)
+                [_run(tree, cluster.kubeconfig, last) for tree in trees.values()] for _ in range(arguments.rounds)
             ]
             for name, runs in zip(trees, zip(*rounds, strict=True), strict=True):
-                seconds, requests, pages = map(statistics.median, zip(*runs, strict=True))
-                print(f"{size} pods, {name}: {seconds:.2f} s, {requests - pages} requests, and {pages} further pages")
-    print(f"Each time is a median. A tenth of the pods do not run. The load was {os.getloadavg()[0]:.1f}.")
+                seconds, cpu, kib, requests, pages, has_found = map(statistics.median, zip(*runs, strict=True))
+                print(
+                    f"{size} pods, {name}: {seconds:.1f} s, {cpu:.1f} s of CPU time, {kib / 1024:.0f} MiB, "
+                    f"{requests - pages:.0f} requests, and {pages:.0f} further pages; "
+                    f"the last fault is {'found' if has_found else 'missed'}; load {os.getloadavg()[0]:.1f}",
+                    flush=True,
+                )
+    print("Each figure is a median. A tenth of the pods do not run.")
 
 
 if __name__ == "__main__":

@@ -235,7 +235,12 @@ def _switch_over(run: Run, application: _Application) -> None:
     result = Result("peerless/default/switchover", results["front"].seconds, results["front"].traffic)
     for name, of_tier in results.items():
         result.require(not of_tier.note, f"{name}: {of_tier.note}")
-    until("status to show the pods without peers", lambda: "3 Supervisors without peers" in run.status().stdout, 60, 5)
+    until(
+        "status to show the pods without peers",
+        lambda: "3 Supervisors without peers" in run.status("-o", "wide").stdout,
+        60,
+        5,
+    )
     run.record(result)
 
 

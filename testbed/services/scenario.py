@@ -106,8 +106,8 @@ class Run:
             evidence.save(self.product, self.namespace, result, folder)
             report(f"logs and Events: {folder}")
 
-    def status(self) -> CompletedProcess[str]:
-        return self.product.attempt("status", "-n", self.namespace)
+    def status(self, *options: str) -> CompletedProcess[str]:
+        return self.product.attempt("status", "-n", self.namespace, *options)
 
     def save_status(self, operation: str, began: float) -> None:
         """Save the output of `status` during a failure. It takes CPU time, so only the first group does this, once."""

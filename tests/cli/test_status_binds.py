@@ -65,9 +65,11 @@ def test_advice_about_several_ports_has_a_bind_that_names_one(api):
     ],
 )
 def test_service_without_a_ready_endpoint_is_an_error(slices, is_empty, api):
-    api.update({"pods": pods(**BIND), "services/web": SERVICE, "endpointslices": slices})
+    metadata = {"metadata": {"namespace": "shop", "labels": {"kubernetes.io/service-name": "web"}}}
+    listed = slices if slices == 403 else [each | metadata for each in slices]
+    api.update({"pods": pods(**BIND), "services/web": SERVICE, "endpointslices": listed})
     assert list(codes(api)) == (["BoundServiceEmpty"] if is_empty else [])
-    assert "binds of redis.default: backend to the Service web" in api.run("status").stdout
+    assert "binds of redis.default: backend to the Service web" in api.run("status", "-o", "wide").stdout
 
 
 @pytest.mark.parametrize(
@@ -104,7 +106,7 @@ def test_service_of_another_namespace_is_read_with_the_users_permissions(respons
 @pytest.mark.parametrize(("count", "notes"), [(999, 0), (1000, 1)])
 def test_former_members_are_shown_and_many_get_a_note(count, notes, api):
     api.update(pods=pods(), services=[ring_service(GroupSummary(), RingHealth(members=1, former_members=count))])
-    assert f"{count} former members" in api.run("status").stdout
+    assert f"{count} former members" in api.run("status", "-o", "wide").stdout
     assert [note["severity"] for note in all_findings(api, "ManyFormerMembers")] == ["note"] * notes
 
 
@@ -112,7 +114,7 @@ def test_ring_of_pods_without_peers_is_healthy(api):
     health = RingHealth(without_peers=1)
     api.update(pods=pods(discovery="services"), services=[ring_service(GroupSummary(), health)])
     api["secrets/habitat-ring-default-key"] = {"metadata": {}}
-    result = api.run("status")
+    result = api.run("status", "-o", "wide")
     assert (result.exit_code, "gossip: 1 Supervisor without peers" in result.stdout) == (0, True), result.stdout
 
 

@@ -34,7 +34,7 @@ def test_stateful_set_that_replaces_no_pod_is_judged_by_its_template(api):
     pod["metadata"]["ownerReferences"][0]["kind"] = "StatefulSet"
     template = {"metadata": {"annotations": {"habitat.sh/config-map": "settings"}}}
     stateful_set = {"spec": {"updateStrategy": {"type": "OnDelete"}, "template": template}}
-    api.update({"pods": [pod], "statefulsets/redis": stateful_set})
+    api.update(pods=[pod], statefulsets=[stateful_set | {"metadata": {"namespace": "shop", "name": "redis"}}])
     assert [finding["message"] for finding in all_findings(api, "ConfigurationMissing")] == [MISSING]
 
 

@@ -25,7 +25,7 @@ def test_outage_is_the_first_error_and_quotes_the_health_check_and_the_service(a
     findings(api, GroupSummary(), pods=failed_pods(**annotations), log=harmless + log(*lines))
     result = api.run("status")
     assert result.exit_code == 1
-    assert [line.lstrip("├─│ ") for line in result.stdout.splitlines()[1:7]] == [
+    assert [line.lstrip() for line in result.stdout.splitlines()[3:9]] == [
         "error NotServing: redis.default cannot serve, because no pod is Ready: redis-0",
         "The health check's last output in shop/redis-0:",
         "> no connection \\x07",

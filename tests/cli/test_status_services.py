@@ -193,11 +193,11 @@ def test_logs_of_ready_pods_are_not_read_while_the_controller_monitors_them(api:
 
 
 def test_service_output_is_escaped_and_shortened(api: FakeApiServer) -> None:
-    lines = [STARTED, *["redis.default(E): earlier"] * 20, *crashes(1, "\x1b[2J\r\u202e" + "x" * 5000)[1:]]
+    lines = [STARTED, *["redis.default(E): earlier"] * 20, *crashes(1, "\x1b[2J\r\u202e" + "x " * 5000)[1:]]
     [finding] = findings(api, None, pods=pods(ready=False), log=log(*lines)).values()
     assert (finding["code"], len(finding["log"]["lines"])) == ("ServiceFails", 5)
-    assert finding["log"]["lines"][-1] == "\\x1b[2J\\r\\u202e".ljust(199, "x") + "…"
-    assert "The service's last output in shop/redis-0:\n│    > earlier\n" in api.run("status").stdout
+    assert finding["log"]["lines"][-1] == ("\\x1b[2J\\r\\u202e" + "x " * 100)[:199] + "…"
+    assert "The service's last output in shop/redis-0:\n  > earlier\n" in api.run("status").stdout
 
 
 @pytest.mark.parametrize(
@@ -324,7 +324,7 @@ def test_leader_group_that_can_lose_data_gets_notes(
         0,
         manifest.keys().isdisjoint(("stateless", "data_claim")),
     )
-    assert ("PodDisruptionBudgets: not checked" in result.stdout) == (budgets == 403)
+    assert ("you lack permission: poddisruptionbudgets" in result.stdout) == (budgets == 403)
 
 
 @pytest.mark.parametrize(
@@ -349,7 +349,7 @@ def test_copies_are_called_in_sync_only_if_replication_is_checked(
     ]
     [reported] = api.json("status")["rings"][0]["groups"]
     assert (reported["replication"], len(reported["inSync"])) == (level, 2)
-    result = api.run("status")
+    result = api.run("status", "-o", "wide")
     assert (result.exit_code, "in sync" in result.stdout) == (0, level == "Checked")
     assert advice in result.stdout
 
@@ -395,7 +395,7 @@ def test_followers_are_shown_with_their_leader(api: FakeApiServer) -> None:
         pod["metadata"]["labels"][f"habitat.sh/{role}"] = "true"
     ring = report(api, None, RingHealth(3, leaders={"redis.default": "redis-0"}), pods=group)
     assert [pod["role"] for pod in ring["pods"]] == ["follower", "leader", "follower"]
-    assert "redis-1 leads redis.default, followed by redis-0 and redis-2" in api.run("status").stdout
+    assert "redis-1 leads redis.default, followed by redis-0 and redis-2" in api.run("status", "-o", "wide").stdout
 
 
 def hardened_leader_group(container: dict[str, Any], *, is_from_0_3_0: bool, **options: str) -> list[dict[str, Any]]:

@@ -5,20 +5,23 @@ import re
 from dataclasses import replace
 from typing import Any
 
+import click
 import pytest
 
 from testbed import ROOT
 from testbed.manual.page import DOCS
 from testbed.samples.clusters import with_ring_state
 from testbed.samples.ring_pods import NOW, a_ring_pod, labeled_pod, stored
-from tests.support.notes import other_notes
+from webhook.cli.output.ring_tree import Style, format_age, ring_lines
 from webhook.cli.output.status_json import as_json
-from webhook.cli.output.status_text import Style, format_age, render
+from webhook.cli.output.status_text import render
 from webhook.common.findings.ring_codes import RingCode
 from webhook.common.names.rings import Ring
 from webhook.diagnosis.channels import FollowerStatus
 from webhook.diagnosis.status.examine import Secrets, build_report
 from webhook.diagnosis.status.report import RingReport, Scope
+from webhook.diagnosis.status.workloads import with_workloads
+from webhook.diagnosis.unchecked import Unchecked
 from webhook.packages.images.follow_record import FollowRecord
 from webhook.rings.core import service
 from webhook.rings.core.pod_parser import ring_pod
@@ -32,7 +35,7 @@ PAGE = ROOT / "docs" / "troubleshooting.md"
 
 
 def checked_report(*arguments: Any) -> RingReport:
-    return replace(build_report(*arguments), controller_unchecked=False)
+    return with_workloads(build_report(*arguments), [])
 
 
 def shop() -> RingReport:
@@ -74,70 +77,69 @@ def cache_pod(name: str, address: str, **facts: Any) -> RingPod:
 
 
 EXPECTED_TEXT = """\
+WORKLOAD             PACKAGE  RELEASE  READY  RESTARTS  LEADER  ROLLOUT
+pod/dns-1            -        -        1/1    0         -       -
+pod/lone             -        -        1/1    0         -       -
+pod/web-3            -        -        1/1    0         -       -
+pod/web-4            -        -        0/1    0         -       -
+replicaset/cache     -        -        2/2    0         -       -
+replicaset/web-6d8f  -        -        1/2    0         -       -
+
+error ServiceDrifted: Ring/default in namespace shop: the Service shop/habitat-ring-default: \
+spec.publishNotReadyAddresses is true: the name leads to pods that end, or whose node is dead
+  The controller repairs this within seconds: check that it runs. If it keeps changing, look for the cause, such as \
+a GitOps tool.
+error NotInjected: Ring/default in namespace shop: hand: labeled habitat.sh/ring, but not injected
+  Remove the label, and set the annotation habitat.sh/ring on the pod template.
+error NoPeer: Ring/default in namespace shop: web-3: no live peer in the list, though the ring has 3 live pods
+  The controller repairs this within seconds: check that it runs. Until then, the Supervisor waits, and does not \
+start its own ring.
+error OwnAddress: Ring/default in namespace shop: web-3: the list names the pod itself
+  The controller repairs this within seconds: check that it runs. Delete the pod if its list had no other address.
+error DeadPeer: Ring/default in namespace shop: 10.0.0.9 (no live pod of the ring) is listed by web-1
+  The controller repairs this within seconds: check that it runs. A ring key keeps the next pod with that address \
+from joining.
+note  NoReadyPod: Pod/web-4 in namespace shop: no pod is Ready
+  Run the command again in a minute. It names the cause if a pod takes longer than usual.
+note  ConfigurationRollsOut: Ring/cache in namespace shop: 2 versions of the ConfigMap cache (0123456789abcdef: \
+cache-0, fedcba9876543210: cache-1)
+
 ring default in namespace shop: 5 pods, 2 seeded, 3 ready
-├─ error ServiceDrifted: the Service shop/habitat-ring-default: spec.publishNotReadyAddresses is true: \
-the name leads to pods that end, or whose node is dead
-│    The controller repairs this within seconds: check that it runs. \
-If it keeps changing, look for the cause, such as a GitOps tool.
-├─ error NotInjected: hand: labeled habitat.sh/ring, but not injected
-│    Remove the label, and set the annotation habitat.sh/ring on the pod template.
-├─ error NoPeer: web-3: no live peer in the list, though the ring has 3 live pods
-│    The controller repairs this within seconds: check that it runs. \
-Until then, the Supervisor waits, and does not start its own ring.
-├─ error OwnAddress: web-3: the list names the pod itself
-│    The controller repairs this within seconds: check that it runs. \
-Delete the pod if its list had no other address.
-├─ error DeadPeer: 10.0.0.9 (no live pod of the ring) is listed by web-1
-│    The controller repairs this within seconds: check that it runs. \
-A ring key keeps the next pod with that address from joining.
 ├─ Service habitat-ring-default: drifted
 ├─ ring key: managed, Secret habitat-ring-default-key: present
-│  POD    STATE         READY  SEEDED  AGE  IP        PEERS
-├─ dns-1  running       yes    -       5m   10.0.0.6  by DNS
-├─ hand   not injected  yes    -       5m   10.0.0.7  -
-├─ web-1  running       yes    yes     5m   10.0.0.1  10.0.0.2,10.0.0.9(no pod)
-├─ web-2  running       no     yes     5m   10.0.0.2  10.0.0.1
-├─ web-3  running       yes    no      5m   10.0.0.3  10.0.0.3(itself)
-├─ web-4  starting      no     -       3s   -         -
-└─ web-5  going         -      -       5m   10.0.0.5  -
+│  POD    STATE         READY  RELEASE  RESTARTS  SEEDED  AGE  IP        PEERS
+├─ dns-1  running       yes    -        0         -       5m   10.0.0.6  by DNS
+├─ hand   not injected  yes    -        0         -       5m   10.0.0.7  -
+├─ web-1  running       yes    -        0         yes     5m   10.0.0.1  10.0.0.2,10.0.0.9(no pod)
+├─ web-2  running       no     -        0         yes     5m   10.0.0.2  10.0.0.1
+├─ web-3  running       yes    -        0         no      5m   10.0.0.3  10.0.0.3(itself)
+├─ web-4  starting      no     -        0         -       3s   -         -
+└─ web-5  going         -      -        0         -       5m   10.0.0.5  -
 
-ring cache in namespace shop: 2 pods, 2 seeded, 2 ready
-├─ Service habitat-ring-cache: present
-├─ ring key: managed, Secret habitat-ring-cache-key: present
-├─ gossip: 3 members, all know each other; cache-1 leads redis.default; from outside: 192.168.0.7
-├─ note  ConfigurationRollsOut: 2 versions of the ConfigMap cache (0123456789abcdef: cache-0, fedcba9876543210: cache-1)
-│  POD      STATE    READY  SEEDED  AGE  IP        PEERS     CONFIG
-├─ cache-0  running  yes    yes     25h  10.0.1.1  10.0.1.2  01234567
-└─ cache-1  running  yes    yes     65s  10.0.1.2  10.0.1.1  fedcba98
-
-in no ring: 1 pod
-│  POD   STATE    READY  SEEDED  AGE  IP        PEERS
-└─ lone  running  yes    -       5m   10.0.0.8  -
-
-2 rings, 10 pods: 5 errors, 1 note"""
+6 workloads, 10 pods: 5 errors, 2 notes"""
 
 
-def test_report_is_a_tree_with_aligned_columns() -> None:
+def test_report_begins_with_workloads_and_shows_only_the_ring_that_is_wrong() -> None:
     assert render(shop(), STYLE) == EXPECTED_TEXT
 
 
-def test_wide_has_group_owner_and_node_and_nothing_shortened() -> None:
-    rows = {line.split()[1]: line.split() for line in render(shop(), replace(STYLE, wide=True)).splitlines() if line}
+def test_wide_has_every_ring_with_group_owner_and_node_and_nothing_shortened() -> None:
+    text = render(shop(), replace(STYLE, wide=True))
+    rows = {line.split()[1]: line.split() for line in text.splitlines() if line}
     assert rows["POD"][-3:] == ["GROUP", "OWNER", "NODE"]
     assert rows["cache-0"][-4:] == ["0123456789abcdef", "web.default", "ReplicaSet/cache", "node-1"]
     assert rows["web-3"][-3:] == ["web.default", "-", "node-2"]
     assert rows["hand"][-3:] == ["-", "-", "node-1"]
+    assert "├─ gossip: 3 members, all know each other; cache-1 leads redis.default; from outside: 192.168.0.7" in text
+    assert "\nin no ring: 1 pod\n" in text
 
 
 def test_narrow_terminal_gets_wrapped_sentences_and_peers_counted() -> None:
-    text = render(shop(), Style(now=NOW.timestamp(), width=72))
-    assert max(map(len, text.splitlines())) <= 72
-    assert "│  POD    STATE         READY  SEEDED  AGE  IP        PEERS" in text
-    assert "├─ web-1  running       yes    yes     5m   10.0.0.1  1 of 2" in text
-    assert "├─ web-2  running       no     yes     5m   10.0.0.2  1\n" in text
-    words = " ".join(re.sub(r"[│├└─]", " ", text).split())
-    assert "the name leads to pods that end, or whose node is dead" in words
-    assert "10.0.0.2,10.0.0.9(no pod)" in render(shop(), replace(STYLE, width=100))
+    text = render(shop(), Style(now=NOW.timestamp(), width=80))
+    assert max(map(len, text.splitlines())) <= 80
+    assert "10.0.0.1  1 of 2\n" in text
+    assert "the name leads to pods that end, or whose node is dead" in " ".join(text.split())
+    assert "10.0.0.2,10.0.0.9(no pod)" in render(shop(), replace(STYLE, width=120))
 
 
 def test_status_color_changes_no_text() -> None:
@@ -148,25 +150,17 @@ def test_status_color_changes_no_text() -> None:
 
 
 def test_status_names_what_it_could_not_read() -> None:
-    guest = a_ring_pod("g", "10.0.0.1", ring="shared.infra", ring_key="managed", peers=["10.0.0.2"])
-    report = checked_report([guest], None, {}, Scope("shop"))
-    [ring] = report.rings
-    findings = tuple(finding for finding in ring.findings if finding.kind.code not in other_notes("SeenInPart"))
-    text = render(replace(report, rings=(replace(ring, findings=findings),)), STYLE)
-    assert text.splitlines()[1:] == [
-        "├─ Service habitat-ring-shared: not checked (it is in namespace infra)",
-        "├─ ring key: managed, Secret shop/habitat-ring-shared.infra-key: not checked (no permission to read Secrets)",
-        "├─ note  SeenInPart: members in other namespaces are not shown",
-        "│    Run the command with -A. This requires permission to list pods in all namespaces.",
-        "│  POD     STATE    READY  SEEDED   AGE  IP        PEERS",
-        "└─ shop/g  running  yes    unknown  5m   10.0.0.1  10.0.0.2(not seen)",
-        "",
-        "1 ring, 1 pod: 1 note",
+    guest = a_ring_pod("g", "10.0.0.1", ring="shared.infra", peers=["10.0.0.2"])
+    text = render(checked_report([guest], None, {}, Scope("shop")), replace(STYLE, wide=True))
+    assert "├─ Service habitat-ring-shared: not checked (it is in namespace infra)\n" in text
+    assert "├─ ring key: managed, Secret shop/habitat-ring-shared.infra-key: not checked\n" in text
+    assert "10.0.0.2(not seen)" in text
+    own = checked_report([a_ring_pod("a", "10.0.0.1", ring_key="mine")], None, {}, Scope("shop"))
+    assert "ring key: Secret mine: your own, not checked" in render(own, replace(STYLE, wide=True))
+    assert render(replace(own, unchecked=(Unchecked("nodes"), Unchecked("services"))), STYLE).splitlines()[-2:] == [
+        "not checked, because you lack permission: nodes, services",
+        "1 workload, 1 pod: nothing is wrong in what could be checked",
     ]
-    own = a_ring_pod("a", "10.0.0.1", ring_key="mine")
-    text = render(build_report([own], None, {}, Scope("shop")), STYLE)
-    assert "Service habitat-ring-default: not checked (no permission to list Services)" in text
-    assert "ring key: Secret mine: your own, not checked" in text
 
 
 def test_status_without_pods_suggests_other_namespaces() -> None:
@@ -178,11 +172,12 @@ def test_status_without_pods_suggests_other_namespaces() -> None:
 
 
 def test_empty_ring_has_no_table() -> None:
-    text = render(build_report([], [service.desired_service(Ring("shop", "default"))], {}, Scope("shop")), STYLE)
-    assert text.splitlines()[:3] == [
+    report = build_report([], [service.desired_service(Ring("shop", "default"))], {}, Scope("shop"))
+    assert render(report, replace(STYLE, wide=True)).splitlines()[-4:] == [
         "ring default in namespace shop: 0 pods, 0 seeded, 0 ready",
-        "├─ Service habitat-ring-default: present",
-        "└─ note  RingEmpty: no pod of this namespace is in this ring",
+        "└─ Service habitat-ring-default: present",
+        "",
+        "0 workloads, 0 pods: 1 note",
     ]
 
 
@@ -205,6 +200,8 @@ def test_json_holds_everything_that_the_text_shows() -> None:
         "time",
         "namespace",
         "ok",
+        "workloads",
+        "unchecked",
         "rings",
         "outside",
         "findings",
@@ -228,6 +225,8 @@ def test_json_holds_everything_that_the_text_shows() -> None:
         "uid": "uid-shop-cache-0",
         "state": "running",
         "ready": True,
+        "release": None,
+        "restarts": 0,
         "seeded": "yes",
         "created": "2026-02-28T11:00:00Z",
         "address": "10.0.1.1",
@@ -288,7 +287,9 @@ def test_status_prints_the_documented_example() -> None:
     state = to_text(RingHealth(3, {"web.default": "web-1"}))
     ring_service = with_ring_state(service.desired_service(Ring("shop", "default")), state)
     report = checked_report(members, [ring_service], secrets, Scope("shop"))
-    assert f"\n```\n{render(report, STYLE)}\n```\n" in PAGE.read_text()
+    [ring] = report.rings
+    ring = replace(ring, pods=tuple(replace(pod, release="1.4.0") for pod in ring.pods))
+    assert f"\n```\n{click.unstyle('\n'.join(ring_lines(ring, STYLE)))}\n```\n" in PAGE.read_text()
 
 
 def test_workloads_that_follow_a_channel_are_shown_as_the_documentation_says() -> None:
@@ -314,7 +315,9 @@ def test_status_escapes_control_characters() -> None:
     metadata["annotations"] = {"habitat.sh/follow": hostile, "habitat.sh/follow-status": json.dumps(written)}
     follower = FollowerStatus.read("Deployment", {"metadata": metadata})
     assert follower
-    report = replace(build_report(members, [ring_service], {}, Scope("shop")), followers=(follower,))
+    report = replace(checked_report(members, [ring_service], {}, Scope("shop")), followers=(follower,))
+    summary = replace(report.workloads[0], package=hostile, releases=(hostile,))
+    report = replace(report, workloads=(summary,), unchecked=(Unchecked("nodes", hostile, has_failed=True),))
     for color in (False, True):
         lines = render(report, Style(now=NOW.timestamp(), wide=True, color=color)).split("\n")
         assert all(re.sub("\x1b\\[[0-9;]*m", "", line).isprintable() for line in lines)
@@ -331,4 +334,5 @@ def test_every_field_of_the_json_is_in_the_documentation() -> None:
         return set().union(*map(names, value)) if isinstance(value, list) else set()
 
     report = replace(shop(), followers=(FollowerStatus("Deployment", "shop", "web", "stable", FollowRecord("1")),))
+    report = replace(report, unchecked=(Unchecked("nodes"),))
     assert names(as_json(report, NOW.timestamp())) - words == set()

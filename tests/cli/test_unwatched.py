@@ -83,7 +83,7 @@ def test_team_learns_from_a_test_pod_why_its_workload_is_not_injected(limited, o
         ({"status": {"allowed": True}}, False, "note", "The controller repairs this"),
         ({"status": {"allowed": False}}, True, "error", "First give the controller its permissions"),
         ({"status": {"allowed": False}}, False, "error", "First give the controller its permissions"),
-        (403, True, "note", "If it has its permissions, the controller"),
+        (403, True, "note", "The controller needs its permissions for that, which were not checked"),
     ],
 )
 def test_repair_is_promised_only_if_the_controller_has_its_permissions(limited, review, has_table, severity, advice):
@@ -96,4 +96,4 @@ def test_repair_is_promised_only_if_the_controller_has_its_permissions(limited, 
     shown = " ".join(limited.run("status", "-n", "other").stdout.split())
     assert advice in shown
     assert ("The controller " in shown) == advice.startswith("The")
-    assert ("permissions of the installation: not checked" in shown) == (review == 403)
+    assert ("you lack permission: the installation's permissions" in shown) == (review == 403)

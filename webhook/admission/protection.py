@@ -61,6 +61,8 @@ class Protection:
 
     package: str
     """The origin and the name of the package, as far as the pod shows them."""
+    version: str = ""
+    """Its version and release in the container's arguments, or else the tag of an image that is named after it."""
     plan: Plan
     has_own_hooks: bool
     """Whether the Supervisor takes the hooks from a folder instead of the package."""
@@ -149,6 +151,7 @@ def read_protection(pod: Mapping[str, Any], injection: InjectionRecord) -> Prote
         reads_replication_field=readiness is ReadinessSource.OWN_COMMAND and _reads_replication_field(container),
         vouched=vouched,
         package=f"{origin}/{service}" if origin else service,
+        version=version,
         plan=plan,
         has_own_hooks=has_own_hooks,
     )

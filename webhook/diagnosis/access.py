@@ -17,11 +17,12 @@ import orjson
 
 from webhook.common.commands import command
 from webhook.common.kube.client import Client
-from webhook.common.kube.errors import ApiError
+from webhook.common.kube.errors import none_on_status
 from webhook.common.kube.paths import path_to
 from webhook.common.objects.raw import annotations_of, mapping, sequence, string
 from webhook.common.text import join_names
 from webhook.diagnosis.explain.installed import engine_settings, pod_spec
+from webhook.diagnosis.queries import FailureLimit
 from webhook.inject.annotations.shape import ListOf, MapOf, ObjectOf, type_problems
 
 PERMISSIONS = "chart.habitat.sh/permissions"
@@ -121,6 +122,17 @@ def find_lockouts(client: Client, roles: Iterable[InstalledRole], namespaces: Co
     return [lockout for role in roles for lockout in _lockouts(client, role, namespaces)]
 
 
+def missing_accounts(client: Client, roles: Iterable[InstalledRole]) -> list[Lockout]:
+    """Return one entry for each role without its ServiceAccount. Its reviews pass, but its tokens are invalid."""
+    missing = []
+    for role in roles:
+        path = path_to("/api/v1/namespaces", role.namespace, "serviceaccounts", role.account)
+        if none_on_status(partial(client.get, path, metadata_only=True), 404) is None:
+            message = f"the ServiceAccount {role.namespace}/{role.account} of the {role.title} is missing"
+            missing.append(Lockout(role, "", message))
+    return missing
+
+
 def _permissions(rule: Mapping[str, Any], namespace: str) -> Iterator[Permission]:
     lists = (sequence(rule, key) for key in ("verbs", "apiGroups", "resources"))
     for verb, group, resource, name in product(*lists, sequence(rule, "resourceNames") or [""]):
@@ -128,11 +140,10 @@ def _permissions(rule: Mapping[str, Any], namespace: str) -> Iterator[Permission
 
 
 def _lockouts(client: Client, role: InstalledRole, namespaces: Collection[str] | None) -> Iterator[Lockout]:
-    if _lacks_account(client, role):  # A review passes even then, but the role's tokens are invalid.
-        yield Lockout(role, "", f"the ServiceAccount {role.namespace}/{role.account} of the {role.title} is missing")
     grants = list(role.grants(namespaces))
     with ThreadPoolExecutor(_PARALLEL_REVIEWS) as pool:
-        answers = list(pool.map(partial(_is_allowed, client, role), (grant.permission for grant in grants)))
+        reviews = (partial(_is_allowed, client, role, grant.permission) for grant in grants)
+        answers = list(pool.map(FailureLimit().call, reviews))
     denied: dict[tuple[str, str], dict[str, None]] = defaultdict(dict)
     for (binding, permission), is_allowed in zip(grants, answers, strict=True):
         if not is_allowed:
@@ -142,16 +153,6 @@ def _lockouts(client: Client, role: InstalledRole, namespaces: Collection[str] |
         source = f"the {'RoleBinding' if namespace else 'ClusterRoleBinding'} {binding}"
         message = f"{place}, the {role.title} lacks what {source} should grant: {join_names(list(actions))}"
         yield Lockout(role, namespace, message)
-
-
-def _lacks_account(client: Client, role: InstalledRole) -> bool:
-    try:
-        client.get(path_to("/api/v1/namespaces", role.namespace, "serviceaccounts", role.account), metadata_only=True)
-    except ApiError as error:
-        if error.status not in (403, 404):
-            raise
-        return error.status == 404
-    return False
 
 
 def _is_allowed(client: Client, role: InstalledRole, permission: Permission) -> bool:

@@ -1,12 +1,39 @@
 """Read collections, namespaces and the current time from a cluster. Failed requests raise ApiError."""
 
-from collections.abc import Iterator
+import time
+from collections.abc import Callable, Iterator
 from datetime import UTC, datetime
+from http import HTTPStatus
 from typing import Any
 
 from webhook.common.kube.client import Client
+from webhook.common.kube.errors import ApiError
 from webhook.common.kube.paths import path_to
 from webhook.inject.decide import INJECTION_LABEL
+
+_MAX_FAILING_SECONDS = 15.0
+"""One more request can take 30 seconds, so a command ends within a minute of the first failure."""
+
+
+class FailureLimit:
+    """Gives up on an API server once failed reads have taken too long, instead of waiting for each further one."""
+
+    def __init__(self) -> None:
+        self._seconds = 0.0
+        self.error: ApiError | None = None
+        """The error of every further read, once the limit is reached."""
+
+    def call[T](self, read: Callable[[], T]) -> T:
+        if self.error:
+            raise self.error
+        began = time.monotonic()
+        try:
+            return read()
+        except ApiError as error:
+            if error.status != HTTPStatus.FORBIDDEN:
+                self._seconds += time.monotonic() - began
+                self.error = error if self._seconds >= _MAX_FAILING_SECONDS else None
+            raise
 
 
 def list_objects(

@@ -56,6 +56,13 @@ class ConfigVariables:
                 token = mapping(mapping(entry, "valueFrom"), "secretKeyRef")
         return cls(needed, env, sequence(container, "envFrom") if needed else (), token)
 
+    def sources(self) -> Iterator[tuple[str, str]]:
+        """Yield the kind and the name of each object that `problems` may look up."""
+        references = [("Secret", self.token)]
+        references += (found for entries in self.env.values() for entry in entries for found in key_references(entry))
+        references += ((kind, mapping(e, name)) for e in self.env_from for name, kind in _OBJECT_REFERENCES.items())
+        return ((kind, string(reference, "name")) for kind, reference in references if reference)
+
     def problems(
         self, find: Find, is_placeholder: Callable[[str], object] = lambda _: False
     ) -> Iterator[UnreadyReason]:

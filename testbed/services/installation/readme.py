@@ -51,7 +51,7 @@ def _follow_readme(run: Run) -> None:
         product.install()
     for step in (*steps, status, request, preview, policy):
         result.require(step.returncode == 0, f"{step.args[-1]} failed\n{step.stdout}{step.stderr}")
-    result.require(status.stdout.endswith("1 ring, 3 pods: nothing is wrong\n"), f"status differs\n{status.stdout}")
+    result.require(status.stdout.endswith("1 workload, 3 pods: nothing is wrong\n"), f"status differs\n{status.stdout}")
     result.require(request.stdout, "the service has not responded")
     result.require("401 Unauthorized" in gateway.stderr, f"the gateway is open\n{gateway.stderr}")
     run.record(result)

@@ -9,8 +9,9 @@ from testbed.rings.faults.actions import Actions
 from testbed.rings.model.apiserver import Event, Volume, epoch
 from testbed.rings.model.cluster import WORKERS, Cluster, Setup
 from testbed.supervisor.running.service import HEALTHY
+from webhook.cli.output.ring_tree import Style
 from webhook.cli.output.status_json import as_json
-from webhook.cli.output.status_text import Style, render
+from webhook.cli.output.status_text import render
 from webhook.common.findings.model import Severity
 from webhook.common.findings.pod_causes import Cause
 from webhook.diagnosis.status.causes import UnreadyReason

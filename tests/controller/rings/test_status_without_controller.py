@@ -7,7 +7,8 @@ import pytest
 from testbed.rings.model.apiserver import epoch
 from testbed.rings.model.cluster import Setup
 from tests.controller.rings.test_status_in_failures import STATEFUL, Watched, start
-from webhook.cli.output.status_text import Style, render
+from webhook.cli.output.ring_tree import Style
+from webhook.cli.output.status_text import render
 from webhook.common.findings.ring_codes import RingCode
 from webhook.diagnosis.status.lease import read_lease
 from webhook.diagnosis.status.report import RingReport

@@ -64,7 +64,10 @@ def test_status_tells_a_team_that_it_could_not_check_the_controller(api: FakeApi
     api.update({"apps/v1/deployments": 403, DEFAULT: 403})
     result = api.run("status")
     assert result.exit_code == 0
-    assert "\ncontroller: not checked, because its Lease could not be read" in result.stdout
+    assert (
+        "\nnot checked, because you lack permission: the installation's permissions, whether the controller runs\n"
+        in result.stdout
+    )
     assert result.stdout.endswith(": nothing is wrong in what could be checked\n")
 
 

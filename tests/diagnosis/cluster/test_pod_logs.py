@@ -20,6 +20,7 @@ from webhook.common.findings.pod_causes import Cause
 from webhook.diagnosis.cluster import pod_logs
 from webhook.diagnosis.cluster.connection import connect
 from webhook.diagnosis.cluster.pod_logs import MAX_LOGS, PodLogs
+from webhook.diagnosis.cluster.reads import Reads
 from webhook.diagnosis.cluster.ring_reader import observe_pod
 from webhook.diagnosis.status.reported import FlaggedPods
 from webhook.inject.files import CONFIG_VOLUME
@@ -83,7 +84,7 @@ def test_wrong_clock_of_this_machine_changes_neither_ages_nor_findings(
     now = time.time() + ahead
     monkeypatch.setattr(Request, "date_time_string", lambda _: formatdate(now, usegmt=True))
     late, young = waiting("web-1", now - 65), waiting("web-2", now - 2)
-    result, queries = status(api, [late, young], NO_QUORUM)
+    result, queries = status(api, [late, young], NO_QUORUM, "-o", "wide")
     assert list(queries) == ["web-1"]
     assert "previous" not in queries["web-1"]
     assert "error NoQuorum: shop/web-1: " in result.stdout
@@ -107,6 +108,9 @@ def test_number_of_logs_is_bounded(api: FakeApiServer) -> None:
     pods = [crashing(f"web-{n}", owner=f"owner-{n}") for n in range(3 * MAX_LOGS)]
     result, queries = status(api, pods, UNKNOWN_BIND, "-o", "json")
     assert len(queries) == MAX_LOGS
+    assert json.loads(result.stdout)["unchecked"] == [
+        {"subject": "40 further logs", "reason": "a report reads only 20"}
+    ]
     counts = Counter(f["code"] for f in json.loads(result.stdout)["findings"] for _ in f["pods"])
     assert counts == {"NotServing": 3 * MAX_LOGS, "UnknownBind": MAX_LOGS, "SupervisorExits": 2 * MAX_LOGS}
 
@@ -115,7 +119,7 @@ def test_pod_logs_are_cached_until_the_pod_is_ready(api: FakeApiServer) -> None:
     api["log"], raw = UNKNOWN_BIND, crashing("web-1")
     pod = observe_pod(raw)
     with connect(api.kubeconfig, "") as client:
-        logs = PodLogs(client)
+        logs = PodLogs(Reads(client))
         for pods, reads in (([pod], 1), ([pod], 1), ([], 1), ([pod], 2)):
             causes = [reason.cause for reason in logs.examine(pods, time.time(), FlaggedPods())[0].values()]
             assert (causes, len(api.requests)) == ([Cause.UNKNOWN_BIND] * len(pods), reads)
@@ -128,7 +132,7 @@ def test_log_of_a_supervisor_that_waits_is_soon_read_again(api: FakeApiServer, m
     api["log"], raw, started_at = line, waiting("web-1"), time.monotonic()
     pod = observe_pod(raw)
     with connect(api.kubeconfig, "") as client:
-        logs = PodLogs(client)
+        logs = PodLogs(Reads(client))
         for seconds, reads in ((0, 1), (1, 1), (5, 2)):
             monkeypatch.setattr(pod_logs, "time", Mock(monotonic=Mock(return_value=started_at + seconds)))
             logs.examine([pod], time.time(), FlaggedPods())

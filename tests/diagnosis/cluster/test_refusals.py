@@ -132,8 +132,8 @@ def test_workload_without_pods_is_an_error_with_a_bounded_and_escaped_reason(api
 @pytest.mark.parametrize("forbidden", ["events", "replicasets"])
 def test_status_says_which_refusals_it_could_not_check(api: FakeApiServer, forbidden: str) -> None:
     api.update({"events": 403 if forbidden == "events" else [event("FailedCreate", DENIED)], "web-abc": 403})
-    result = api.run("status")
-    assert (result.exit_code, f"refusals: not checked, because {forbidden} could" in result.stdout) == (0, True)
+    report = api.json("status")
+    assert (report["ok"], report["refusalsUnchecked"]) == (True, [forbidden])
 
 
 @pytest.mark.parametrize(

@@ -45,7 +45,7 @@ def test_status_reads_a_real_api_server_and_follows_it(place: RingNamespace) -> 
     place.service()
     result = status(place)
     assert (result.exit_code, result.stderr) == (0, "")
-    assert result.stdout.endswith("\n1 ring, 2 pods: nothing is wrong in what could be checked\n")
+    assert result.stdout.endswith("\n2 workloads, 2 pods: nothing is wrong in what could be checked\n")
     watch = ("status", "-w", f"--kubeconfig={place.cluster.kubeconfig}", "-n", place.namespace)
     with (
         running_command(*watch) as pipe,
@@ -54,7 +54,7 @@ def test_status_reads_a_real_api_server_and_follows_it(place: RingNamespace) -> 
     ):
         assert pipe.until("nothing is wrong").splitlines()[1:4] == result.stdout.splitlines()[:3]
         assert json.loads(documents.until("\n}\n"))["ok"] is True
-        assert terminal.until("nothing is wrong").startswith("\x1b[H\x1b[2J\x1b[1mring default\x1b[0m")
+        assert terminal.until("nothing is wrong").startswith("\x1b[H\x1b[2JWORKLOAD")
         place.set_peers("web-0", [pods["web-1"], "192.0.2.9"])
         assert pipe.until("error DeadPeer: 192.0.2.9").lstrip().startswith("--- 20")
         assert codes(json.loads(documents.until("\n}\n"))) == ["DeadPeer"]
@@ -97,7 +97,7 @@ def test_shared_ring_is_whole_with_all_namespaces_and_seen_in_part_with_one(
     for namespace_place in (place, team):
         result = status(namespace_place)
         assert result.exit_code == 0, result.stdout
-        assert "note  SeenInPart: members in other namespaces are not shown" in result.stdout
+        assert "members in other namespaces are not shown" in result.stdout
         part = ring_of(status_json(namespace_place))
         assert part["inPart"] is True
         assert [peer["alive"] for pod in part["pods"] for peer in pod["peers"]] == [None]
@@ -118,8 +118,8 @@ def api(api: FakeApiServer) -> FakeApiServer:
         ({}, 0, "ring key: managed, Secret habitat-ring-default-key: present"),
         ({}, 0, "web.default  -      node-1\n"),
         ({"secrets/habitat-ring-default-key": 404}, 1, "the Secret shop/habitat-ring-default-key is missing"),
-        ({"secrets/habitat-ring-default-key": 403}, 0, "not checked (no permission to read Secrets)"),
-        ({"services": 403}, 0, "Service habitat-ring-default: not checked (no permission to list Services)"),
+        ({"secrets/habitat-ring-default-key": 403}, 0, "habitat-ring-default-key: not checked"),
+        ({"services": 403}, 0, "Service habitat-ring-default: not checked"),
         ({"services": [{"metadata": {"name": "habitat-ring-default", "namespace": "shop"}}]}, 1, "ForeignService"),
         ({"shop/pods": [], "services": []}, 0, "namespace shop has no injected pods; "),
     ],
@@ -136,18 +136,18 @@ def test_status_judges_what_it_may_read(
 @pytest.mark.parametrize("code", [403, 500])
 def test_status_shows_the_followers_that_it_can_list_and_names_the_other_kinds(api: FakeApiServer, code: int) -> None:
     metadata = {"name": "web", "namespace": "shop", "annotations": {"habitat.sh/follow": "stable"}}
+    metadata["labels"] = {"habitat.sh/followed": "true"}
     api.update({"deployments": [{"metadata": metadata}], "statefulsets": code})
     report = api.json("status")
     assert ([follower["name"] for follower in report["followers"]], report["unlistedKinds"]) == (
         ["web"],
         ["StatefulSet"],
     )
-    assert "channels: not checked for StatefulSets" in api.run("status").stdout
 
 
 def test_status_uses_the_named_context(api: FakeApiServer) -> None:
     api.kubeconfig.write_text(api.kubeconfig.read_text().replace("current-context: here", "current-context: none"))
-    assert "in namespace shop: 1 pod" in run("status", "--context=here", KUBECONFIG=str(api.kubeconfig)).stdout
+    assert "1 workload, 1 pod" in run("status", "--context=here", KUBECONFIG=str(api.kubeconfig)).stdout
 
 
 def test_status_calls_an_address_dead_only_if_no_other_namespace_can_have_it(api: FakeApiServer) -> None:
@@ -158,23 +158,13 @@ def test_status_calls_an_address_dead_only_if_no_other_namespace_can_have_it(api
     assert codes(api.json("status", "--shared-rings=")) == ["DeadPeer"]
 
 
-def test_status_lists_the_keys_of_many_rings_and_gets_only_the_others(api: FakeApiServer) -> None:
-    api["shop/pods"] = [stored(injected_pod(ring, ring=ring)) for ring in "abcde"]
-    api["secrets"] = [{"metadata": {"namespace": "shop", "name": f"habitat-ring-{ring}-key"}} for ring in "abc"]
-    api["secrets/habitat-ring-d-key"] = {"metadata": {}}  # restored by hand, without the label
-    states = [key["state"] for ring in api.json("status")["rings"] for key in ring["keys"]]
-    assert states == ["present"] * 4 + ["missing"]
-    listed, *single = (query for path, query in api.requests if "/secrets" in path)
-    assert (listed["labelSelector"], len(single)) == ("=".join(service.MANAGED_BY), 2)
-
-
 def test_status_watch_says_that_it_is_stale_and_fits_a_small_terminal(api: FakeApiServer) -> None:
     api["services"] = []
     watch = ("status", "-w", f"--kubeconfig={api.kubeconfig}")
     with running_command(*watch) as pipe, running_command(*watch, terminal=(4, 200), NO_COLOR="1") as terminal:
         for process in (pipe, terminal):
             assert "out of date, because the API server does not respond: " in process.until("sorry")
-            assert process.until("ready").strip() == "ring default in namespace shop: 1 pod, 1 seeded, 1 ready"
+            assert process.until("ROLLOUT").split()[0] == "WORKLOAD"
         last_line = terminal.until("-w").strip()
     hidden = len(api.run("status").stdout.splitlines()) - 1
     assert last_line == f"… {hidden} more lines: enlarge the window, or run the command without -w"

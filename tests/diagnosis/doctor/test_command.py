@@ -255,7 +255,7 @@ def test_doctor_shows_crash_loops_of_ready_pods_and_data_at_risk(api: FakeApiSer
     api["secrets/habitat-ring-default-key"] = {"metadata": {}}
     report = api.json("doctor")
     assert ([f["code"] for f in report["findings"]], report["ok"]) == (["ServiceCrashLoop", "DataAtRisk"], False)
-    assert any("PodDisruptionBudgets" in text for text in report["notLookedAt"])
+    assert "poddisruptionbudgets: you lack permission" in report["notLookedAt"]
 
 
 def test_doctor_finds_a_webhook_without_a_service_or_a_ready_endpoint(api: FakeApiServer) -> None:

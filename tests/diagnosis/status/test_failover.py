@@ -8,8 +8,9 @@ import pytest
 
 from testbed.samples.ring_pods import with_fields
 from tests.diagnosis.status.test_leaders import HEALTH, LATER, LEADER, LEADING, B, C, report
+from webhook.cli.output.ring_tree import Style
 from webhook.cli.output.status_json import as_json
-from webhook.cli.output.status_text import Style, render
+from webhook.cli.output.status_text import render
 from webhook.diagnosis.status.nodes import NodeLabels
 from webhook.rings.core.pods import RingPod
 from webhook.rings.leaders.record import Copy, Record

@@ -9,8 +9,9 @@ from testbed.samples.clusters import with_ring_state
 from testbed.samples.ring_pods import NOW, with_fields
 from tests.diagnosis.status.test_rules import pod
 from tests.support.notes import other_notes
+from webhook.cli.output.ring_tree import Style
 from webhook.cli.output.status_json import as_json
-from webhook.cli.output.status_text import Style, render
+from webhook.cli.output.status_text import render
 from webhook.diagnosis.status.examine import build_report
 from webhook.diagnosis.status.report import Scope
 from webhook.diagnosis.status.services import Evidence

@@ -36,7 +36,7 @@ spec:
         # Accepts Chef's license for this pod.
         habitat.sh/license: accept-no-persist
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: habitat-config-copy,habitat-files
-        habitat.sh/injected: '{"version":"0.1.0","container":"nginx","digest":"36e52598cecb80cb","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-config-copy","habitat-files-source","habitat-files","habitat-peers"],"volumeMounts":["/hab/svc/nginx/files","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-files","habitat-image-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","initContainers"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,2487923909,1530814293,2225209023,336340294,3947067494,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2244777943,821479608],"startupProbe":[382825348,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[2430095427],"volumes":[635395364,4036738713,1453853257,3846790771],"volumeMounts":[3532419972,550353942],"labels":[1199329878,3930316293,1052860110,2511422538],"initContainers":[213063766,234058142],"annotations":[3638989869]},"scripts":{"2930500791":{"checksProcess":true,"ports":[80]},"3462239461":{"sleepSeconds":2,"stopSeconds":30}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"nginx","digest":"36e52598cecb80cb","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-config-copy","habitat-files-source","habitat-files","habitat-peers"],"volumeMounts":["/hab/svc/nginx/files","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-files","habitat-image-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","initContainers"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,2487923909,1530814293,2225209023,336340294,3947067494,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2244777943,821479608],"startupProbe":[2333780654,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[2430095427],"volumes":[635395364,4036738713,1453853257,3846790771],"volumeMounts":[3532419972,550353942],"labels":[1199329878,3930316293,1052860110,2511422538],"initContainers":[213063766,234058142],"annotations":[3638989869]},"scripts":{"4022659089":{"checksProcess":true,"ports":[80]},"3462239461":{"sleepSeconds":2,"stopSeconds":30}}}'
     spec:
       containers:
         - name: nginx
@@ -133,7 +133,7 @@ spec:
                   since=$ticks; started self; age=$((ticks - since))
                   [ $age -ge 100 ] || { left=$((199 - age)); sleep 0.${left#1} && started $pid; } ||
                     fail "the service has not run for a second"
-                  sockets= open=,
+                  sockets= instead= open=,
                   for table in tcp tcp6; do
                     { read -r _; while read -r _ at _ state _ && [ $state = 0A ]; do
                       sockets="$sockets $at" open=$open$((0x${at##*:})),
@@ -145,7 +145,7 @@ spec:
                       *:25A6|*:259F|*:25A0) ;;
                       *:102C|*:102F|*:105E|*:105F|*:3A98|*:3A99|*:3A9C|*:3A9E|*:3AA0|*:3AAC|*:3AAD|*:3ACD|*:3AF2) forwarded=1 ;;
                       ??????7F:* | *0000FFFF0000??????7F:* | 00000000000000000000000001000000:*) loopback=1 ;;
-                      *) reachable=1 ;;
+                      *) reachable=1 instead="$instead $((0x${at##*:}))" ;;
                     esac
                   done
                   [ "$loopback$forwarded" != 11 ] || reachable=1
@@ -155,7 +155,7 @@ spec:
                   [ "$reachable" ] || fail "the service listens on no port that other pods can reach"
                   [ $age -lt 3000 ] || exit 0
                   for port in 80; do
-                    case $open in *,$port,*) ;; *) fail "the service does not listen on port $port yet" ;; esac
+                    case $open in *,$port,*) ;; *) fail "the service does not listen on port $port yet${instead:+, but on$instead}" ;; esac
                   done
             periodSeconds: 1
             timeoutSeconds: 5

@@ -1,4 +1,4 @@
-"""`habitat-webhook status`: show rings, their pods, and what is wrong with them."""
+"""`habitat-webhook status`: show workloads, and what is wrong with them."""
 
 from typing import Any, NoReturn
 
@@ -11,7 +11,7 @@ from webhook.cli.output.status_printer import StatusPrinter
 from webhook.common.findings.links import DOCS_URL
 from webhook.common.findings.model import FINDINGS_PAGE
 from webhook.common.text import PROGRAM
-from webhook.diagnosis.cluster.cache import CACHE_SECONDS
+from webhook.diagnosis.cluster.reads import CACHE_SECONDS
 from webhook.diagnosis.cluster.ring_reader import RingOptions, RingReader, open_ring_reader
 from webhook.diagnosis.cluster.ring_watcher import RingWatcher
 from webhook.diagnosis.formatting import has_errors
@@ -30,7 +30,7 @@ The codes of the findings are explained at
 \b
 Exit status:
   0    no errors; there may be notes
-  1    errors were found
+  1    errors were found, or a request has failed
   2    invalid usage, or the cluster is unreachable
   130  interrupted by Ctrl-C (-w)
 """
@@ -41,20 +41,18 @@ EXIT_INTERRUPTED = 130
 @click.command(cls=Command, epilog=_EPILOG)
 @ring_options
 @click.option("-w", "--watch", is_flag=True, help="Show every change, until Ctrl-C.")
-@format_option(
-    "text", "wide", "json", text="wide: add the service group, owner and node of each pod, and shorten nothing."
-)
+@format_option("text", "wide", "json", text="wide: add each ring with its pods, and shorten nothing.")
 def status(output: str, *, watch: bool, **options: Any) -> None:
-    """Show rings, their pods and peers, what is wrong with them, and why pods are not ready.
+    """Show each workload with its release, its Ready pods, its leader and its rollout, and then what is wrong.
 
-    Reads pods, logs, Services, Events, workloads and PodDisruptionBudgets with your kubeconfig, and checks whether the
-    Secrets of managed ring keys exist.
+    Reads pods, workloads, logs, Events, and the objects that the pods use with your kubeconfig, and says what it could
+    not read. It prints no value of a Secret.
     """
     printer = StatusPrinter(output, click.get_current_context().find_root().info_name or PROGRAM)
     with open_ring_reader(RingOptions(**options)) as cluster:
         if watch:
             _watch(cluster, printer)
-        report = cluster.with_followers(cluster.report(cluster.read()))
+        report = cluster.report(cluster.read())
         if not report.rings and not report.outside:
             cluster.require_namespace()
         printer.show(report, cluster.now)
@@ -68,7 +66,7 @@ def _watch(cluster: RingReader, printer: StatusPrinter) -> NoReturn:
     try:
         watcher.start()
         while True:
-            report = cluster.with_followers(cluster.report(watcher.objects()))
+            report = cluster.report(watcher.objects())
             printer.update(report, cluster.now, watcher.errors.text)
             watcher.wait(CACHE_SECONDS)
     except KeyboardInterrupt:

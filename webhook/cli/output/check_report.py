@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from typing import Any
 
-from webhook.common.findings.model import Finding, Severity
+from webhook.common.findings.model import Finding, Severity, Trait
 from webhook.common.text import PROGRAM
 from webhook.diagnosis import formatting as findings
 from webhook.diagnosis.check import checks
@@ -13,13 +13,16 @@ _JSON_VERSION = 2
 _NEXT_STEPS = f"""
 Next:
   {PROGRAM} doctor             find pods that were not injected, or have outdated settings
-  {PROGRAM} status -A          show rings, and why pods are not ready
+  {PROGRAM} status -A          show workloads, and why pods are not ready
   {PROGRAM} explain KIND/NAME  explain why the pods of a workload are injected or not"""
 
 
 def as_text(results: Sequence[Finding], *, preinstall: bool) -> str:
     """Return the result of each check, followed by a conclusion."""
     lines = [line for result in results for line in findings.finding_lines(result)]
+    known = [result for result in results if Trait.UNKNOWN not in result.kind.traits]
+    if findings.has_errors(results) and not findings.has_errors(known):
+        return "\n".join([*lines, f"Requests have failed, so the result is unknown: {findings.count_summary(results)}"])
     return "\n".join([*lines, _preinstall_conclusion(results) if preinstall else _conclusion(results)])
 
 

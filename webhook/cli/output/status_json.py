@@ -3,7 +3,10 @@
 from typing import Any
 
 from webhook.diagnosis import formatting as findings
-from webhook.diagnosis.status.report import Peer, PeerListState, PodStatus, RingReport, RingStatus
+from webhook.diagnosis.cluster import refusals
+from webhook.diagnosis.explain.resources import WITH_ROLLOUTS
+from webhook.diagnosis.status.report import Peer, PeerListState, PodStatus, RingReport, RingStatus, WorkloadStatus
+from webhook.diagnosis.unchecked import CONTROLLER, PERMISSIONS
 from webhook.rings.core.pods import full_name
 from webhook.rings.leaders.record import Copy, Record
 from webhook.rings.reporting.health import NameSample, RingHealth
@@ -13,19 +16,37 @@ _JSON_VERSION = 1
 
 def as_json(report: RingReport, now: float) -> dict[str, Any]:
     """Return the report as JSON values. `now` is in seconds since the epoch."""
+    unchecked = {each.subject for each in report.unchecked}
     return {
         "version": _JSON_VERSION,
         "time": findings.format_epoch(now),
         "namespace": report.scope.namespace or None,
         "ok": not findings.has_errors(report.all_findings),
+        "workloads": list(map(_workload_json, report.workloads)),
         "rings": [_ring_json(ring) for ring in report.rings],
         "outside": [_pod_json(pod, partial=False) for pod in report.outside],
-        "findings": list(map(findings.finding_json, (*report.findings, *report.workload_findings))),
+        "findings": list(map(findings.finding_json, (*report.findings, *report.general_findings))),
         "followers": [follower.as_json() for follower in report.followers],
-        "controllerUnchecked": report.controller_unchecked,
-        "permissionsUnchecked": report.permissions_unchecked,
-        "refusalsUnchecked": list(report.refusals_unchecked),
-        "unlistedKinds": list(report.unlisted_kinds),
+        "unchecked": [{"subject": each.subject, "reason": each.reason} for each in report.unchecked],
+        "controllerUnchecked": CONTROLLER in unchecked,
+        "permissionsUnchecked": PERMISSIONS in unchecked,
+        "refusalsUnchecked": [resource.plural for resource in refusals.RESOURCES if resource.plural in unchecked],
+        "unlistedKinds": [resource.kind for resource in WITH_ROLLOUTS if resource.plural in unchecked],
+    }
+
+
+def _workload_json(status: WorkloadStatus) -> dict[str, Any]:
+    return {
+        "namespace": status.workload.namespace,
+        "kind": status.workload.kind,
+        "name": status.workload.name,
+        "package": status.package or None,
+        "releases": list(status.releases),
+        "ready": status.ready,
+        "desired": status.desired,
+        "restarts": status.restarts,
+        "leader": status.leader or None,
+        "rollout": status.rollout.value if status.rollout else None,
     }
 
 
@@ -99,6 +120,8 @@ def _pod_json(status: PodStatus, *, partial: bool) -> dict[str, Any]:
         "uid": pod.uid,
         "state": status.state.value,
         "ready": pod.ready,
+        "release": status.release or None,
+        "restarts": status.restarts,
         "seeded": None if status.peer_list_state is PeerListState.NONE else status.peer_list_state.value,
         "created": findings.format_epoch(pod.created),
         "address": pod.address or None,

@@ -9,8 +9,9 @@ from datetime import UTC, datetime
 
 import click
 
+from webhook.cli.output.ring_tree import Style
 from webhook.cli.output.status_json import as_json
-from webhook.cli.output.status_text import Style, render
+from webhook.cli.output.status_text import render
 from webhook.common.manifests.json_stream import dump_json
 from webhook.common.runtime.terminal import echo_data
 from webhook.common.text import escape_controls

@@ -27,6 +27,12 @@ class Trait(Flag):
     """Its Event is a Warning, although the finding is only a note."""
     REPLACES_PODS = auto()
     """Its advice leads to new pods. So `status` adds a warning if the present ones have data that is on no volume."""
+    REPAIRED = auto()
+    """Its advice says that the controller repairs it, which `status` corrects if the controller cannot."""
+    NEEDS_CONTROLLER = auto()
+    """Its advice works only while a controller runs. A new pod needs one, too: for its peers, and for its label."""
+    UNKNOWN = auto()
+    """It says that something could not be checked, and not that something is wrong."""
 
 
 @dataclass(frozen=True)
@@ -64,6 +70,8 @@ class LogExcerpt:
 
     pod: str
     lines: tuple[str, ...]
+    may_have_secrets: bool = True
+    """This is False if only Kubernetes or an injected probe has written the lines."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,6 +95,8 @@ class Finding:
     """The output of a container that fails for a reason that we do not recognize. It may contain secrets, too."""
     kubernetes: LogExcerpt | None = None
     """What the status and the Events of a pod that is not ready say, and the Events of its claims."""
+    needs_controller: bool = False
+    """Whether its own advice works only while a controller runs, although that of its kind does not need one."""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "advice", self.advice or self.kind.advice)

@@ -90,6 +90,13 @@ class Cause(FindingKind, Enum):
         "The Supervisor runs without its service, because it cannot read the service's settings.",
         "Correct the configuration, then delete the pod: the Supervisor does not try again.",
     )
+    TEMPLATE = (
+        "BadTemplate",
+        Severity.ERROR,
+        "A template of the package cannot be parsed or rendered, so a hook or a configuration file is missing.",
+        "Correct that file in the plan, and build a new release. An error at its end means an unclosed block.",
+        Trait.REPLACES_PODS,
+    )
     INSTALL_HOOK = (
         "InstallHookFails",
         Severity.ERROR,
@@ -175,7 +182,7 @@ class Cause(FindingKind, Enum):
         "OtherContainerFails",
         Severity.ERROR,
         "Another container of the pod fails, so the pod is not ready.",
-        "Read the log of that container: kubectl logs POD -c CONTAINER, with --previous after a restart.",
+        "Read the log of that container: kubectl logs POD -c NAME, with --previous after a restart.",
     )
     REFERENCE = (
         "ReferenceMissing",

@@ -5,7 +5,7 @@ from enum import Enum
 from webhook.common.findings.links import DOCS_URL, MOVE_TO_VOLUME
 from webhook.common.findings.model import FindingKind, Severity, Trait
 
-BY_CONTROLLER = "The controller repairs this within seconds: check that it runs."
+_BY_CONTROLLER = "The controller repairs this within seconds: check that it runs."
 WITHOUT_KEY = (
     "Without the key, there is no healing, and a leader group has no held elections, failover by data, or switchover."
 )
@@ -34,6 +34,27 @@ class RingCode(FindingKind, Enum):
             "If no other finding names the cause, read kubectl logs POD and kubectl describe pod POD. If a change "
             "caused it, undo that change."
         ),
+    )
+    NOT_CHECKED = (
+        "NotChecked",
+        Severity.ERROR,
+        "A request to the API server has failed, so the report is incomplete, and may lack other errors.",
+        "Run the command again. If requests keep failing, ask the platform team. A log also needs the pod's kubelet.",
+        Trait.UNKNOWN,
+    )
+    ROLLOUT_STUCK = (
+        "RolloutStuck",
+        Severity.ERROR,
+        "A Deployment has made no progress within its progressDeadlineSeconds, and no other error says why.",
+        "If no note quotes the cause, read the Events of the namespace.",
+        Trait.REPLACES_PODS,
+    )
+    NO_READY_POD = (
+        "NoReadyPod",
+        Severity.NOTE,
+        "A workload has no Ready pod, so it serves no client. It may still be starting.",
+        "Run the command again in a minute. It names the cause if a pod takes longer than usual.",
+        Trait.STATUS_ONLY,
     )
     CONTROLLER_DOWN = (
         "ControllerDown",
@@ -121,7 +142,8 @@ class RingCode(FindingKind, Enum):
         "NoPeer",
         Severity.ERROR,
         "The peer list of a pod names no live pod of its ring, although there are others.",
-        BY_CONTROLLER + " Until then, the Supervisor waits, and does not start its own ring.",
+        _BY_CONTROLLER + " Until then, the Supervisor waits, and does not start its own ring.",
+        Trait.REPAIRED,
     )
     ISLANDS = (
         "Islands",
@@ -131,36 +153,42 @@ class RingCode(FindingKind, Enum):
             "The controller joins the groups within seconds. If it cannot reach them, another finding says what to "
             "allow. If no controller runs, delete the pods of the smaller group: the new ones join the other group."
         ),
+        Trait.REPAIRED,
     )
     DEAD_PEER = (
         "DeadPeer",
         Severity.ERROR,
         "A peer list contains an address that belongs to no live pod of the ring.",
-        BY_CONTROLLER + " A ring key keeps the next pod with that address from joining.",
+        _BY_CONTROLLER + " A ring key keeps the next pod with that address from joining.",
+        Trait.REPAIRED,
     )
     FOREIGN_PEER = (
         "ForeignPeer",
         Severity.ERROR,
         "A peer list names a pod of another ring. Without a ring key, the two rings merge.",
-        f"{BY_CONTROLLER} To prevent a merge, give the ring a key, for which all of its pods must stop. {_LOSES_DATA}",
+        f"{_BY_CONTROLLER} To prevent a merge, give the ring a key, for which all of its pods must stop. {_LOSES_DATA}",
+        Trait.REPAIRED,
     )
     OWN_ADDRESS = (
         "OwnAddress",
         Severity.ERROR,
         "The peer list of a pod names the pod itself. If it names no other, the Supervisor stays alone.",
-        BY_CONTROLLER + " Delete the pod if its list had no other address.",
+        _BY_CONTROLLER + " Delete the pod if its list had no other address.",
+        Trait.REPAIRED,
     )
     SPLIT = (
         "RingSplit",
         Severity.ERROR,
         "The rest of the ring considers running Supervisors dead, for example after a network failure.",
-        BY_CONTROLLER + " If the ring stays split, allow UDP and TCP port 9638 between its pods.",
+        _BY_CONTROLLER + " If the ring stays split, allow UDP and TCP port 9638 between its pods.",
+        Trait.REPAIRED,
     )
     NOT_JOINED = (
         "NotJoined",
         Severity.ERROR,
         "Running Supervisors have not joined their ring yet.",
-        BY_CONTROLLER + " If they do not join, allow UDP and TCP port 9638 between the pods of the ring.",
+        _BY_CONTROLLER + " If they do not join, allow UDP and TCP port 9638 between the pods of the ring.",
+        Trait.REPAIRED,
     )
     MERGED = (
         "RingsMerged",
@@ -175,7 +203,8 @@ class RingCode(FindingKind, Enum):
         "ElectionOpen",
         Severity.ERROR,
         "The members of a leader group have not agreed on a leader.",
-        BY_CONTROLLER + " Without a controller, an election needs at least two members; three are recommended.",
+        _BY_CONTROLLER + " Without a controller, an election needs at least two members; three are recommended.",
+        Trait.REPAIRED,
     )
     ELECTION_HELD = (
         "ElectionHeld",
@@ -194,24 +223,28 @@ class RingCode(FindingKind, Enum):
         Severity.ERROR,
         "No member that has the data of a leader group is reachable. Another leader would erase that data.",
         "The group continues by itself when one of these copies is back: start its node, or scale up to its volume.",
+        Trait.NEEDS_CONTROLLER,
     )
     WAITING_FOR_MAJORITY = (
         "WaitingForMajority",
         Severity.ERROR,
         "Half or more of the members of a leader group are unreachable. They may still run, and have a leader.",
         "The group continues by itself when those members are back, or when their pods are gone.",
+        Trait.NEEDS_CONTROLLER,
     )
     WAITING_FOR_LEADER = (
         "WaitingForLeader",
         Severity.ERROR,
         "The Supervisor of a leader hangs. Its service may still accept writes, so no successor can be appointed.",
         "The group continues by itself when that Supervisor responds, or when its container has ended.",
+        Trait.NEEDS_CONTROLLER,
     )
     DATA_IN_ANOTHER_GROUP = (
         "DataInAnotherGroup",
         Severity.ERROR,
         "An edit has moved the new pods of a workload to another leader group. They wait, and the old pods serve.",
         "Undo the edit, move the data, or start empty. The finding has the commands.",
+        Trait.NEEDS_CONTROLLER,
     )
     WRONG_ROLE = (
         "WrongRole",
@@ -221,6 +254,7 @@ class RingCode(FindingKind, Enum):
             "The controller repairs this within seconds, unless the pod is the leader and has the only copy. Then "
             "stop the process of its service, which the Supervisor starts again in the right role."
         ),
+        Trait.REPAIRED,
     )
     TOO_MANY_GROUPS = (
         "TooManyGroups",
@@ -256,6 +290,7 @@ class RingCode(FindingKind, Enum):
             "If the new pod returns to that node, add topologySpreadConstraints for kubernetes.io/hostname, and check "
             "that its volume can move."
         ),
+        Trait.NEEDS_CONTROLLER,
     )
     MAJORITY_IN_ONE_ZONE = (
         "MajorityInOneZone",
@@ -283,7 +318,7 @@ class RingCode(FindingKind, Enum):
         "A service keeps restarting. Its container keeps running, so Kubernetes shows no restarts.",
         (
             "Read the service's lines in the log: kubectl logs POD. If a new release is the cause, roll it back: "
-            "kubectl rollout undo."
+            "kubectl rollout undo KIND/NAME."
         ),
         Trait.REPLACES_PODS,
     )
@@ -361,18 +396,18 @@ class RingCode(FindingKind, Enum):
             "`first` have a dead address."
         ),
         (
-            "If a template reads it, restart these pods: kubectl rollout restart. Another finding says what stops the "
-            "controller."
+            "If a template reads it, restart these pods: kubectl rollout restart KIND/NAME. Another finding says what "
+            "stops the controller."
         ),
-        Trait.REPLACES_PODS,
+        Trait.REPLACES_PODS | Trait.NEEDS_CONTROLLER,
     )
     PORTS_CLOSED = (
         "PortsClosed",
         Severity.ERROR,
         "A Ready pod gets traffic, but listens on none of its ports. Earlier pods of its workload did.",
         (
-            "Read its log: kubectl logs POD. If a new release is the cause, roll it back: kubectl rollout undo. Set "
-            "habitat.sh/ready-port, so that such a pod does not become Ready."
+            "Read its log: kubectl logs POD. If a new release is the cause, roll it back: kubectl rollout undo "
+            "KIND/NAME. Set habitat.sh/ready-port, so that such a pod does not become Ready."
         ),
         Trait.REPLACES_PODS,
     )
@@ -384,7 +419,8 @@ class RingCode(FindingKind, Enum):
             "only on loopback, or hang, or the port may be optional."
         ),
         (
-            "If the service listens on 127.0.0.1, configure it to listen on all addresses. Otherwise, read its log: "
+            "If the service listens on another port, correct its configuration, or the containerPort and the Service's "
+            "targetPort. If it listens on 127.0.0.1, configure it to listen on all addresses. Otherwise, read its log: "
             "kubectl logs POD. If no client needs the port, remove it from the Service and the container."
         ),
         Trait.REPLACES_PODS,
@@ -429,6 +465,7 @@ class RingCode(FindingKind, Enum):
             "A leader whose container restarts then leads again with older data, which the others copy."
         ),
         "Replace the pods with a rollout. The finding has the command, and names a change if they need one first.",
+        Trait.NEEDS_CONTROLLER,
     )
     NO_RESTART_SCRIPT = (
         "NoRestartScript",
@@ -438,7 +475,7 @@ class RingCode(FindingKind, Enum):
             "restarted container can elect itself without its data, and the others then copy it."
         ),
         "Replace the pods with a rollout. The finding has the command, and names a change if they need one first.",
-        Trait.STATUS_ONLY,
+        Trait.STATUS_ONLY | Trait.NEEDS_CONTROLLER,
     )
     UNORDERED_MEMBER_IDS = (
         "UnorderedMemberIds",
@@ -458,7 +495,7 @@ class RingCode(FindingKind, Enum):
             "slow, which loses the data in memory."
         ),
         "Replace the pods with a rollout. The finding has the command.",
-        Trait.STATUS_ONLY,
+        Trait.STATUS_ONLY | Trait.NEEDS_CONTROLLER,
     )
     REPLICATION_NOT_DECLARED = (
         "ReplicationNotDeclared",
@@ -824,7 +861,8 @@ class RingCode(FindingKind, Enum):
         "ServiceMissing",
         Severity.ERROR,
         "The Service of a ring is missing, so its DNS name does not resolve.",
-        BY_CONTROLLER,
+        _BY_CONTROLLER,
+        Trait.REPAIRED,
     )
     SERVICE_FOREIGN = (
         "ForeignService",
@@ -836,7 +874,8 @@ class RingCode(FindingKind, Enum):
         "ServiceDrifted",
         Severity.ERROR,
         "The Service of a ring was changed.",
-        BY_CONTROLLER + " If it keeps changing, look for the cause, such as a GitOps tool.",
+        _BY_CONTROLLER + " If it keeps changing, look for the cause, such as a GitOps tool.",
+        Trait.REPAIRED,
     )
     KEY_MISSING = (
         "RingKeyNotMade",
@@ -846,6 +885,7 @@ class RingCode(FindingKind, Enum):
             "The controller creates it within seconds, but waits while pods of the ring run without a key. If it "
             "cannot, an Event WriteRefused or RingKeyMissing says why: kubectl get events."
         ),
+        Trait.REPAIRED,
     )
     WAITS_FOR_KEY = (
         "WaitsForKey",
@@ -919,7 +959,7 @@ class RingCode(FindingKind, Enum):
         Severity.NOTE,
         "Pods keep the configuration and the files that they copied when they started.",
         "Start a rollout.",
-        Trait.REPLACES_PODS,
+        Trait.REPLACES_PODS | Trait.NEEDS_CONTROLLER,
     )
     ROLLOUT = (
         "ConfigurationRollsOut",

@@ -45,7 +45,8 @@ WATCH_GRACE_SECONDS = 10.0
 LIST_RETRY_SECONDS = 100.0
 """How long one page of a list is retried while the server is too busy.
 
-Restarting the whole list instead would add to the load, and the list might never finish.
+Restarting the whole list instead would add to the load, and the list might never finish. A command retries
+only for READ_TIMEOUT_SECONDS, because a person or a pipeline waits for it.
 """
 
 _MAX_RETRIES = 10
@@ -83,6 +84,8 @@ class Client:
     default_metadata: Mapping[str, Mapping[str, str]] = MappingProxyType({})
     """The "labels" and "annotations" that every created or replaced object gets, unless it has their keys."""
 
+    _is_command = False
+
     def __init__(
         self, load: Callable[[str], Access], *, context: str = "", user_agent: str, page_bytes: int = PAGE_BYTES
     ) -> None:
@@ -107,7 +110,9 @@ class Client:
     ) -> Client:
         """Return a client for the cluster that `config.load` finds. Raises ConfigError. Does not connect yet."""
         load = partial(config.load, kubeconfig, connections=connections, as_user=as_user)
-        return cls(load, context=context, user_agent=user_agent, page_bytes=page_bytes)
+        client = cls(load, context=context, user_agent=user_agent, page_bytes=page_bytes)
+        client._is_command = as_user
+        return client
 
     @property
     def url(self) -> str:
@@ -273,7 +278,7 @@ class Client:
             patch = "application/json-patch+json" if isinstance(body, list) else "application/merge-patch+json"
             headers["Content-Type"] = patch if verb == "patch" else _JSON
         has_reloaded, retries = False, 0
-        remaining = LIST_RETRY_SECONDS if verb == "list" else seconds
+        remaining = LIST_RETRY_SECONDS if verb == "list" and not self._is_command else seconds
         while True:
             access, credential = self._auth_headers(call)
             sent_at = boot_clock()  # A login may wait for a person, so its time does not count.

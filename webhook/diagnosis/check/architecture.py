@@ -2,11 +2,12 @@
 
 from collections.abc import Mapping
 from contextlib import suppress
+from functools import partial
 from itertools import islice
 from typing import Any
 
 from webhook.common.kube.client import Client
-from webhook.common.kube.errors import ApiError
+from webhook.common.kube.errors import ApiError, none_on_status
 from webhook.common.kube.paths import path_to
 from webhook.common.objects.raw import mapping, sequence, string
 from webhook.diagnosis.explain.entries import LABEL
@@ -19,14 +20,14 @@ _LOG_SECONDS = 3.0
 
 
 def incompatible_nodes(client: Client, namespace: str) -> list[str]:
-    """Describe the nodes on which our pods fail for this reason, as far as the user may read pods, logs, and nodes."""
+    """Describe the nodes on which our pods fail for this reason. Raises ApiError."""
+    pods = list_objects(client, collection_path("/api/v1", "pods", namespace), LABEL)
+    failing = ((pod, status) for pod in pods for status in _failing_containers(pod))
     nodes = set()
-    with suppress(ApiError):  # The first error ends the search, because the other kubelets may time out, too.
-        pods = list_objects(client, collection_path("/api/v1", "pods", namespace), LABEL)
-        failing = ((pod, status) for pod in pods for status in _failing_containers(pod))
-        for pod, status in islice(failing, _MAX_CONTAINERS):
-            if _cannot_run(client, path_to("/api/v1/namespaces", namespace, "pods", pod["metadata"]["name"]), status):
-                nodes.add(string(mapping(pod, "spec"), "nodeName"))
+    for pod, status in islice(failing, _MAX_CONTAINERS):
+        path = path_to("/api/v1/namespaces", namespace, "pods", pod["metadata"]["name"])
+        if none_on_status(partial(_cannot_run, client, path, status), 400, 404):  # The container may have no log.
+            nodes.add(string(mapping(pod, "spec"), "nodeName"))
     return [_describe_node(client, name) for name in sorted(nodes)]
 
 

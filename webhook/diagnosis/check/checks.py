@@ -12,11 +12,11 @@ from webhook.common.findings.certificate_codes import CertificateCode
 from webhook.common.findings.check_codes import MIN_KUBERNETES_MINOR, CheckCode
 from webhook.common.findings.links import DOCS_URL
 from webhook.common.findings.model import Severity
-from webhook.common.kube.errors import none_on_status
+from webhook.common.kube.errors import ApiError, none_on_status
 from webhook.common.objects.raw import mapping, sequence
 from webhook.common.runtime.build import commit, version_text
 from webhook.common.text import join_clauses, join_names, pluralize, truncate
-from webhook.diagnosis.access import Permission, find_lockouts
+from webhook.diagnosis.access import Permission, find_lockouts, missing_accounts
 from webhook.diagnosis.check.dry_run import DryRunOutcome
 from webhook.diagnosis.check.framework import CheckResult, check, failed, note, passed
 from webhook.diagnosis.check.snapshot import ClusterSnapshot
@@ -106,7 +106,12 @@ def replicas(snapshot: ClusterSnapshot) -> CheckResult:
     severities = {result.severity for result in results}
     worst = next(severity for severity in (Severity.ERROR, Severity.NOTE, Severity.OK) if severity in severities)
     message = "; ".join(result.message for result in results)
-    if worst is not Severity.OK and (nodes := snapshot.incompatible_nodes):
+    try:
+        nodes = [] if worst is Severity.OK else snapshot.incompatible_nodes
+    except ApiError as error:
+        nodes, message = [], f"{message}; their pods were not checked: {error}"
+        worst = worst if error.status == 403 else Severity.ERROR
+    if nodes:
         advice = (
             "Set the Helm values serve.nodeSelector and controller.nodeSelector to the image's kubernetes.io/arch, "
             f"or build the image for these nodes. See {architecture.LINK}"
@@ -218,7 +223,8 @@ def namespaces(snapshot: ClusterSnapshot) -> CheckResult:
 def roles(snapshot: ClusterSnapshot) -> CheckResult:
     if not snapshot.roles:
         return note("not checked, because no Deployment of the installation names a ServiceAccount")
-    lockouts = find_lockouts(snapshot.client, snapshot.roles, None)
+    accounts = none_on_status(lambda: missing_accounts(snapshot.client, snapshot.roles), 403)
+    lockouts = [*(accounts or ()), *find_lockouts(snapshot.client, snapshot.roles, None)]
     deleted = _deleted_namespaces(snapshot, {lockout.namespace for lockout in lockouts} - {""})
     remove = f"Remove {join_names(deleted)} from watchNamespaces, or create what is missing." if deleted else ""
     if serious := [lockout for lockout in lockouts if lockout.namespace not in deleted]:
@@ -228,6 +234,11 @@ def roles(snapshot: ClusterSnapshot) -> CheckResult:
         return note(f"watchNamespaces has namespaces that do not exist: {join_names(deleted)}", remove)
     if any(role.table is None for role in snapshot.roles):
         return note("the Deployments do not list their permissions, so only those for pods were checked")
+    if accounts is None:
+        return note(
+            "the roles have their permissions, but you lack permission to get their ServiceAccounts",
+            "Ask for the permission.",
+        )
     count = sum(len(list(role.grants(None))) for role in snapshot.roles)
     return passed(f"the API server allows the installation all {count} actions that it needs")
 

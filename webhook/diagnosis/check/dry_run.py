@@ -101,11 +101,11 @@ def dry_run_pod() -> dict[str, Any]:
 
 
 def create_test_pod(client: Client, namespace: str) -> DryRunResult:
-    """Create the test pod as a dry run. Raises ApiError if the API server is unreachable or rejects the credentials."""
+    """Create the test pod as a dry run. Raises ApiError if the API server fails, or rejects the credentials."""
     try:
         pod = client.create(path_to("/api/v1/namespaces", namespace, "pods"), dry_run_pod(), dry_run=True)
     except ApiError as error:
-        if error.status in (NO_RESPONSE, 401):
+        if error.status in (NO_RESPONSE, 401) or ((error.status == 429 or error.status >= 500) and not error.refused):
             raise
         return DryRunResult(_classify_rejection(error), namespace, message=error.message)
     injection = record.read(annotations_of(pod))

@@ -4,7 +4,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from webhook.common.findings.check_codes import CheckCode
-from webhook.common.findings.model import Finding, FindingKind, Severity
+from webhook.common.findings.model import Finding, FindingKind, Severity, Trait
 from webhook.common.kube.errors import NO_RESPONSE, ApiError
 from webhook.diagnosis.check.snapshot import ClusterSnapshot
 
@@ -42,17 +42,22 @@ class Check:
 
     def run(self, snapshot: ClusterSnapshot) -> Finding:
         """Run the check. Raises ApiError if the API server is unreachable or rejects the credentials."""
+        traits = Trait.NONE
         try:
-            result = self.evaluate(snapshot)
+            result = snapshot.limit.call(lambda: self.evaluate(snapshot))
         except ApiError as error:
             if error.status in (NO_RESPONSE, 401):
                 raise
+            traits = Trait.UNKNOWN
             if error.status == 403:
                 result = note(f"not checked, because you lack permission: {error.message}", "Ask for the permission.")
             else:
-                result = failed(f"not checked: {error}")
+                result = failed(f"not checked: {error}", "Run the command again.")
+        return self.finding(result, traits)
+
+    def finding(self, result: CheckResult, traits: Trait = Trait.NONE) -> Finding:
         advice = "" if result.severity is Severity.OK else result.advice or self.kind.advice
-        return Finding(FindingKind(self.kind.code, result.severity, self.kind.meaning, advice), result.message)
+        return Finding(FindingKind(self.kind.code, result.severity, self.kind.meaning, advice, traits), result.message)
 
 
 def check(kind: CheckCode) -> Callable[[Callable[[ClusterSnapshot], CheckResult]], Check]:

@@ -22,7 +22,7 @@ from webhook.diagnosis.explain.entries import KINDS, LABEL, WebhookEntry, watche
 from webhook.diagnosis.explain.explanation import compare_with_new_injection
 from webhook.diagnosis.explain.installation_context import DEFAULT_INSTALLATION, InstallationContext
 from webhook.diagnosis.explain.resources import DEPLOYMENT
-from webhook.diagnosis.queries import labeled_namespaces, list_objects, read_namespace
+from webhook.diagnosis.queries import FailureLimit, labeled_namespaces, list_objects, read_namespace
 from webhook.inject.namespaces import Namespace
 
 Object = dict[str, Any]
@@ -36,7 +36,7 @@ class ClusterSnapshot:
     """
 
     def __init__(self, client: Client, namespace: str = "", test_namespace: str = "") -> None:
-        self.client = client
+        self.client, self.limit = client, FailureLimit()
         self._namespace = namespace
         self._test_namespace = test_namespace
 

@@ -136,20 +136,11 @@ def _ring_findings(client: Client, namespace: str, installation: Installation, r
     shared = installation.context.settings.shared_rings
     cluster = RingReader(client, RingOptions(namespace=namespace, all_namespaces=not namespace, shared=shared))
     ring_report = cluster.report(cluster.read(), with_defaults=False)
-    if any(status.budgets_unchecked for status in ring_report.rings):
-        report.unchecked.append("the PodDisruptionBudgets of leader groups: they could not be listed")
-    if ring_report.refusals_unchecked:
-        report.unchecked.append(f"refusals: {', '.join(ring_report.refusals_unchecked)} could not be read")
-    if ring_report.controller_unchecked:
-        report.unchecked.append("whether the controller runs: its Lease could not be read")
-    if ring_report.permissions_unchecked:
-        report.unchecked.append(
-            "the permissions of the installation: that needs to list Deployments, and to create SubjectAccessReviews"
-        )
+    report.unchecked += [str(each) for each in ring_report.unchecked if not each.has_failed]
     in_rings = [
         replace(finding, subject=f"Ring/{status.ring.name}", namespace=status.ring.namespace)
         for status in ring_report.rings
         for finding in status.findings
     ]
-    findings = (*ring_report.workload_findings, *in_rings, *ring_report.findings)
+    findings = (*ring_report.general_findings, *in_rings, *ring_report.findings)
     return [finding for finding in findings if not finding.kind.status_only]

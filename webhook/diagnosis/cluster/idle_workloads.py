@@ -1,35 +1,37 @@
 """Find the workloads that an autoscaler has scaled to zero, and will scale up again."""
 
-from collections.abc import Mapping
-from functools import partial
-from itertools import islice
-from typing import Any
+from collections import defaultdict
+from collections.abc import Collection, Mapping
 
-from webhook.common.kube.client import Client
-from webhook.common.kube.errors import none_on_status
 from webhook.common.objects.raw import mapping, objects, string
-from webhook.diagnosis.explain.resources import BY_KIND
-from webhook.diagnosis.queries import collection_path, list_objects
-
-_MAX_IDLE_WORKLOADS = 200
+from webhook.diagnosis.cluster.reads import Name, Object, Reads
+from webhook.diagnosis.explain.resources import AUTOSCALER, BY_KIND, Resource
 
 
-def idle_pod_labels(client: Client, namespace: str) -> list[Mapping[str, str]]:
-    """Return the labels of the pod template of each idle workload. Raises ApiError."""
-    autoscalers = list_objects(client, collection_path("/apis/autoscaling/v2", "horizontalpodautoscalers", namespace))
-    labels = []
-    for autoscaler in islice(filter(_can_scale_from_zero, autoscalers), _MAX_IDLE_WORKLOADS):
-        target = mapping(mapping(autoscaler, "spec"), "scaleTargetRef")
-        if resource := BY_KIND.get((string(target, "apiVersion").partition("/")[0], string(target, "kind"))):
-            workload = none_on_status(partial(client.get, resource.path(namespace, target["name"])), 403, 404)
-            spec = mapping(workload or {}, "spec")
-            if spec.get("replicas") == 0:
-                labels.append(mapping(mapping(mapping(spec, "template"), "metadata"), "labels"))
-    return labels
+def idle_pod_labels(reads: Reads, namespaces: Collection[str]) -> dict[str, list[Mapping[str, str]]]:
+    """Return the labels of the pod template of each idle workload, by namespace."""
+    targets: dict[Resource, list[Name]] = defaultdict(list)
+    for namespace, found in reads.by_namespace(AUTOSCALER, namespaces, _target_at_zero).items():
+        for resource, name in filter(None, found):
+            targets[resource].append((namespace, name))
+    idle = defaultdict(list)
+    for resource, names in targets.items():
+        for (namespace, _), labels in reads.find(resource, names, _labels_if_idle).items():
+            if labels:
+                idle[namespace].append(labels)
+    return idle
 
 
-def _can_scale_from_zero(autoscaler: Mapping[str, Any]) -> bool:
+def _target_at_zero(autoscaler: Object) -> tuple[Resource, str] | None:
+    """Return the workload of an autoscaler that can scale it from zero."""
     # KEDA gives its autoscaler a minimum of 1, and starts the first pod itself (kedacore/keda, `scaleFromZeroOrIdle`).
-    owners = objects(mapping(autoscaler, "metadata"), "ownerReferences")
-    is_of_keda = any(owner.get("kind") == "ScaledObject" for owner in owners)
-    return is_of_keda or mapping(autoscaler, "spec").get("minReplicas") == 0
+    owners, spec = objects(mapping(autoscaler, "metadata"), "ownerReferences"), mapping(autoscaler, "spec")
+    can_start = any(owner.get("kind") == "ScaledObject" for owner in owners) or spec.get("minReplicas") == 0
+    target = mapping(spec, "scaleTargetRef")
+    resource = BY_KIND.get((string(target, "apiVersion").partition("/")[0], string(target, "kind")))
+    return (resource, string(target, "name")) if resource and can_start else None
+
+
+def _labels_if_idle(workload: Object) -> Mapping[str, str]:
+    spec = mapping(workload, "spec")
+    return mapping(mapping(mapping(spec, "template"), "metadata"), "labels") if spec.get("replicas") == 0 else {}

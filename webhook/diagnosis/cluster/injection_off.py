@@ -9,14 +9,13 @@ from typing import Any
 
 from webhook.common.findings.model import Finding
 from webhook.common.findings.ring_codes import RingCode
-from webhook.common.kube.client import Client
-from webhook.common.kube.errors import none_on_status
 from webhook.common.names.keys import INJECTED
 from webhook.common.objects.owners import Workload
 from webhook.common.objects.raw import annotations_of, controller_of, is_annotated_by_webhook, mapping
 from webhook.controller.detection.slipped_through import is_live, suspect
+from webhook.diagnosis.cluster.reads import Reads, stream
 from webhook.diagnosis.explain.installation_context import DEFAULT_INSTALLATION, InstallationContext
-from webhook.diagnosis.queries import collection_path, list_objects, read_namespace
+from webhook.diagnosis.explain.resources import NAMESPACE, POD
 from webhook.inject import Reason
 from webhook.inject.decide import INJECTION_LABEL, decide
 from webhook.inject.namespaces import Namespace
@@ -60,22 +59,21 @@ class InjectionOff:
         ]
 
 
-def injection_off_findings(client: Client, names: Collection[str]) -> list[Finding]:
-    """Examine the pods of those of some namespaces that are not enabled. Raises ApiError."""
-    namespaces = _not_enabled(client, names)
-    detector = InjectionOff(DEFAULT_INSTALLATION, namespaces)
-    for name in namespaces:
-        path = collection_path("/api/v1", "pods", name)
-        for pod in list_objects(client, path, fields=_UNFINISHED, metadata_only=True):
+def injection_off_findings(reads: Reads, names: Collection[str]) -> list[Finding]:
+    """Examine the pods of those of some namespaces that are not enabled."""
+    found = read_namespaces(reads, names)
+    namespaces = {name: each for name, each in found.items() if each.labels.get(INJECTION_LABEL) != "enabled"}
+
+    def examine() -> list[Finding]:
+        detector = InjectionOff(DEFAULT_INSTALLATION, namespaces)
+        for pod in stream(reads.client, POD, namespaces, fields=_UNFINISHED, metadata_only=True):
             detector.examine({"metadata": pod["metadata"]})
-    return detector.findings
+        return detector.findings
+
+    return reads.get("pods that are not injected", frozenset(namespaces), examine) or []
 
 
-def _not_enabled(client: Client, names: Collection[str]) -> dict[str, Namespace]:
-    def read() -> list[dict[str, Any]]:
-        if len(names) > 1:
-            return list(list_objects(client, "/api/v1/namespaces", metadata_only=True))
-        return [read_namespace(client, name) for name in names]
-
-    found = map(Namespace.from_object, none_on_status(read, 403, 404) or ())
-    return {each.name: each for each in found if each.name in names and each.labels.get(INJECTION_LABEL) != "enabled"}
+def read_namespaces(reads: Reads, names: Collection[str]) -> dict[str, Namespace]:
+    """Return those of some namespaces that exist and can be read."""
+    found = reads.find(NAMESPACE, (("", name) for name in names), Namespace.from_object, metadata_only=True)
+    return {name: namespace for (_, name), namespace in found.items() if namespace}

@@ -2,31 +2,33 @@
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
-from functools import partial
+from dataclasses import dataclass, replace
 
-from webhook.common.kube.client import Client
+from webhook.common.findings.model import Finding, LogExcerpt
+from webhook.common.findings.ring_codes import RingCode
 from webhook.common.objects.raw import mapping, string
-from webhook.diagnosis.cluster.cache import CACHE_SECONDS, ResponseCache
-from webhook.diagnosis.queries import collection_path, list_objects
+from webhook.diagnosis.cluster.reads import Name, Object, Reads
+from webhook.diagnosis.explain.resources import CLAIM, EVENT
 from webhook.diagnosis.status.events import ObjectEvent
 from webhook.diagnosis.status.quotes import Quote, Statements, UnboundClaim, select_quotes
+from webhook.diagnosis.status.report import RingReport
+from webhook.diagnosis.status.safeguards import Safeguards
+from webhook.diagnosis.status.service_log import printable
 from webhook.rings.core.pods import RingPod
-
-_MAX_NAMESPACES = 5
-"""Up to this many are read singly, which needs fewer permissions, and omits the Events of all other teams."""
 
 _Events = Mapping[str, Sequence[ObjectEvent]]
 """The Events of each object by its uid, the oldest first."""
+
+_STARTUP_PROBE = "Startup probe failed: "
+"""The kubelet puts this before the probe's output (kubernetes/kubernetes, pkg/kubelet/prober/prober.go)."""
 
 
 @dataclass(frozen=True, slots=True)
 class PodEvents:
     """The Events that the user may read."""
 
-    warnings: _Events = field(default_factory=dict)
-    unbound_claims: Mapping[tuple[str, str], UnboundClaim] = field(default_factory=dict)
-    """The claims that are not bound, by namespace and name."""
+    warnings: _Events
+    unbound_claims: Mapping[Name, UnboundClaim]
 
     def messages(self, pod: RingPod, reason: str) -> list[str]:
         """Return the messages of a pod's Events with this reason, the oldest first."""
@@ -39,56 +41,55 @@ class PodEvents:
         return select_quotes(statements, self.warnings.get(pod.uid, ()), claims)
 
 
-class PodEventReader:
-    """Reads Events, and caches them for a short time. A failed request yields none."""
-
-    def __init__(self, client: Client) -> None:
-        self._client = client
-        self._cached = ResponseCache(CACHE_SECONDS).get
-
-    def read(self, pods: Collection[RingPod], with_claims: Collection[RingPod]) -> PodEvents:
-        """Return the Events of some pods, and those of the claims of some of them."""
-        warnings: dict[str, Sequence[ObjectEvent]] = {}
-        claims: dict[tuple[str, str], UnboundClaim] = {}
-        for scope in _scopes(pods):
-            warnings |= self._events(scope, "type=Warning,involvedObject.kind=Pod")
-        for scope in _scopes(with_claims):
-            claims |= self._unbound_claims(scope)
-        return PodEvents(warnings, claims)
-
-    def last_steps(self, pod: RingPod, statements: Statements) -> list[Quote]:
-        """Quote the newest Events of any type of one pod, such as that it is still pulling an image."""
-        events = self._events(pod.namespace, f"involvedObject.uid={pod.uid}").get(pod.uid, ())
-        return select_quotes(statements, events, {})
-
-    def _events(self, namespace: str, fields: str) -> _Events:
-        def fetch() -> _Events:
-            listed = list_objects(self._client, collection_path("/api/v1", "events", namespace), fields=fields)
-            by_uid = defaultdict(list)
-            for event in sorted(map(ObjectEvent.read, listed), key=lambda event: event.last):
-                by_uid[event.uid].append(event)
-            return dict(by_uid)
-
-        return self._cached((fields, namespace), fetch, {})
-
-    def _unbound_claims(self, namespace: str) -> dict[tuple[str, str], UnboundClaim]:
-        return self._cached(("claims", namespace), partial(self._list_unbound_claims, namespace), {})
-
-    def _list_unbound_claims(self, namespace: str) -> dict[tuple[str, str], UnboundClaim]:
-        claims = list_objects(self._client, collection_path("/api/v1", "persistentvolumeclaims", namespace))
-        unbound = [raw for raw in claims if mapping(raw, "status").get("phase") != "Bound"]
-        events = self._events(namespace, "involvedObject.kind=PersistentVolumeClaim") if unbound else {}
-        return {
-            (raw["metadata"]["namespace"], raw["metadata"]["name"]): UnboundClaim(
-                string(mapping(raw, "status"), "phase"),
-                string(mapping(raw, "spec"), "volumeName"),
-                events.get(raw["metadata"]["uid"], ()),
-            )
-            for raw in unbound
-        }
+def read_events(reads: Reads, pods: Iterable[RingPod], with_claims: Iterable[RingPod] = ()) -> PodEvents:
+    """Return the Events of some pods, and those of the claims of some of them."""
+    listed = reads.by_namespace(CLAIM, {pod.namespace for pod in with_claims}, _unbound_claim)
+    claims = {(namespace, claim[0]): claim[1:] for namespace, found in listed.items() for claim in found if claim}
+    of_claims = _events(reads, {namespace for namespace, _ in claims}, "involvedObject.kind=PersistentVolumeClaim")
+    return PodEvents(
+        _events(reads, {pod.namespace for pod in pods}, "type=Warning,involvedObject.kind=Pod"),
+        {name: replace(claim, events=of_claims.get(uid, ())) for name, (uid, claim) in claims.items()},
+    )
 
 
-def _scopes(pods: Iterable[RingPod]) -> list[str]:
-    """Return the namespaces of these pods if they are few, and otherwise "" for all namespaces."""
-    namespaces = sorted({pod.namespace for pod in pods})
-    return namespaces if len(namespaces) <= _MAX_NAMESPACES else [""]
+def last_steps(reads: Reads, pod: RingPod, statements: Statements) -> list[Quote]:
+    """Quote the newest Events of any type of one pod, such as that it is still pulling an image."""
+    events = _events(reads, {pod.namespace}, f"involvedObject.uid={pod.uid}").get(pod.uid, ())
+    return select_quotes(statements, events, {})
+
+
+def with_listening_ports(
+    reads: Reads, report: RingReport, pods: Mapping[str, tuple[RingPod, Safeguards]]
+) -> RingReport:
+    """Quote the injected startup probe for Ready pods that refuse connections. Only it knows where they do listen."""
+
+    def pod_of(finding: Finding) -> RingPod | None:
+        found = pods.get(finding.pods[0]) if finding.pods else None
+        is_about_ports = finding.kind in (RingCode.PORTS_NOT_OPENED, RingCode.PORTS_CLOSED)
+        return found[0] if is_about_ports and found and found[1].optional_ports else None
+
+    def with_quote(finding: Finding) -> Finding:
+        failures = events.messages(pod, "Unhealthy") if (pod := pod_of(finding)) else []
+        lines = printable(text.strip() for text in failures if text.startswith(_STARTUP_PROBE))[-1:]
+        return (
+            replace(finding, kubernetes=LogExcerpt(finding.pods[0], lines, may_have_secrets=False))
+            if lines
+            else finding
+        )
+
+    events = read_events(reads, filter(None, map(pod_of, report.all_findings)))
+    return report.with_findings(with_quote)
+
+
+def _events(reads: Reads, namespaces: Collection[str], fields: str) -> _Events:
+    listed = reads.by_namespace(EVENT, namespaces, ObjectEvent.read, fields=fields)
+    by_uid = defaultdict(list)
+    for event in sorted((event for events in listed.values() for event in events), key=lambda event: event.last):
+        by_uid[event.uid].append(event)
+    return by_uid
+
+
+def _unbound_claim(raw: Object) -> tuple[str, str, UnboundClaim] | None:
+    """Return the name, the uid, and the state of a claim, unless it is bound."""
+    claim = UnboundClaim(string(mapping(raw, "status"), "phase"), string(mapping(raw, "spec"), "volumeName"))
+    return None if claim.phase == "Bound" else (raw["metadata"]["name"], raw["metadata"]["uid"], claim)

@@ -4,12 +4,15 @@ import time
 from collections.abc import Collection
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
+from functools import partial
+from http import HTTPStatus
 from itertools import islice
 from typing import NamedTuple
 
 from webhook.common.findings.pod_causes import Cause
-from webhook.common.kube.client import Client
-from webhook.common.kube.errors import ApiError
+from webhook.common.kube.errors import ApiError, none_on_status
+from webhook.common.text import pluralize
+from webhook.diagnosis.cluster.reads import Reads
 from webhook.diagnosis.status.causes import UnreadyReason
 from webhook.diagnosis.status.image import explain_image
 from webhook.diagnosis.status.log_patterns import reason_from_log
@@ -24,12 +27,14 @@ from webhook.diagnosis.status.startup import (
     explain_startup_probe,
     explain_unready,
 )
+from webhook.diagnosis.unchecked import Unchecked
 from webhook.rings.core.pods import RingPod
 from webhook.rings.observation.crash_loops import MIN_CRASHES, STABLE_SECONDS
 
 MAX_LOGS = 20
 """The maximum number of logs per report. Pods of one workload that exit with the same code share one log."""
 
+_SUBJECT = "pods/log"
 _MAX_PARALLEL_READS = 8
 _MAX_LINES = 200
 _MAX_OUTAGE_LINES = 2000
@@ -89,16 +94,23 @@ class _LogRequest:
 class PodLogs:
     """Reads logs, and caches them for a short time."""
 
-    def __init__(self, client: Client) -> None:
-        self._client = client
-        self._cache: dict[CacheKey, tuple[float, Log]] = {}
+    def __init__(self, reads: Reads) -> None:
+        self._reads = reads
+        self._cache: dict[CacheKey, tuple[float, Log | ApiError]] = {}
         """Each log, with the monotonic time at which it was read."""
 
     def examine(
         self, pods: Collection[ObservedPod], now: float, flagged: FlaggedPods, quoted: Collection[str] = ()
     ) -> Examined:
         """`now` is the API server's time. `quoted` has the uid of one pod of each outage."""
-        self._refresh(dict(islice(_select_logs(pods, now, flagged, quoted).items(), MAX_LOGS)))
+        selected = _select_logs(pods, now, flagged, quoted)
+        self._refresh(dict(islice(selected.items(), MAX_LOGS)))
+        if len(selected) > MAX_LOGS:
+            omitted = pluralize(len(selected) - MAX_LOGS, "further log")
+            self._reads.note(Unchecked(omitted, f"a report reads only {MAX_LOGS}"))
+        for _, log in self._cache.values():
+            if isinstance(log, ApiError):
+                self._reads.note_error(_SUBJECT, log)
         found = Examined({}, {}, {})
         for pod in pods:
             uid, stage, log = pod.member.uid, _stage(pod, now), self._cached(_cache_key(pod, now))
@@ -112,7 +124,10 @@ class PodLogs:
         return found
 
     def _cached(self, key: CacheKey) -> Log:
-        return self._cache.get(key, (0.0, LogUnavailable.MISSING))[1]
+        _, log = self._cache.get(key, (0.0, LogUnavailable.MISSING))
+        if isinstance(log, ApiError):
+            return LogUnavailable.FORBIDDEN if log.status == HTTPStatus.FORBIDDEN else LogUnavailable.MISSING
+        return log
 
     def _refresh(self, needed: dict[CacheKey, _LogRequest]) -> None:
         """Read the logs that are needed, unless they are cached, and forget all others."""
@@ -121,7 +136,7 @@ class PodLogs:
             key: entry
             for key, entry in self._cache.items()
             if key in needed and now - entry[0] < needed[key].cache_seconds
-            if now - entry[0] < _STARTING_CACHE_SECONDS or not _waits_for_others(entry[1])
+            if now - entry[0] < _STARTING_CACHE_SECONDS or not _may_change_soon(entry[1])
         }
         stale = [key for key in needed if key not in cache]
         if stale:
@@ -130,7 +145,14 @@ class PodLogs:
                 cache |= {key: (now, log) for key, log in zip(stale, logs, strict=True)}
         self._cache = cache
 
-    def _read(self, request: _LogRequest) -> Log:
+    def _read(self, request: _LogRequest) -> Log | ApiError:
+        """Return a log or its error. A timeout may be the fault of one node, so it does not end the other reads."""
+        try:
+            return self._reads.limit.error or self._read_with_start(request)
+        except ApiError as error:
+            return error
+
+    def _read_with_start(self, request: _LogRequest) -> Log:
         log = self._read_part(request, request.lines, _MAX_BYTES * request.lines // _MAX_LINES)
         if isinstance(log, LogUnavailable) or log.complete or log.failed_init or len(log.crashes) < MIN_CRASHES:
             return log
@@ -142,18 +164,18 @@ class PodLogs:
 
     def _read_part(self, request: _LogRequest, last_lines: int | None, max_bytes: int) -> Log:
         """Read the last lines of a log, or else its start."""
-        try:
-            text = self._client.log(
-                request.pod.path,
-                request.container,
-                previous=request.previous,
-                lines=last_lines,
-                max_bytes=max_bytes,
-                seconds=_TIMEOUT_SECONDS,
-                timestamps=True,
-            )
-        except ApiError as error:
-            return LogUnavailable.FORBIDDEN if error.status == 403 else LogUnavailable.MISSING
+        read = partial(
+            self._reads.client.log,
+            request.pod.path,
+            request.container,
+            previous=request.previous,
+            lines=last_lines,
+            max_bytes=max_bytes,
+            seconds=_TIMEOUT_SECONDS,
+            timestamps=True,
+        )
+        if (text := none_on_status(read, 400, 404)) is None:  # The container has not run, or the pod is gone.
+            return LogUnavailable.MISSING
         lines = text.decode(errors="replace").removesuffix("\n").split("\n") if text else []
         log = parse_log(lines, complete=len(lines) < request.lines and len(text) < max_bytes)
         return replace(log, lines=log.lines[-_MAX_LINES:])  # Earlier lines are quoted, but prove no cause.
@@ -211,7 +233,9 @@ def _other_key(pod: ObservedPod, reason: UnreadyReason) -> CacheKey:
     return pod.member.owner.uid, reason.message
 
 
-def _waits_for_others(log: Log) -> bool:
+def _may_change_soon(log: Log | ApiError) -> bool:
+    if isinstance(log, ApiError):
+        return log.status != HTTPStatus.FORBIDDEN
     reason = reason_from_log(log.lines) if isinstance(log, ServiceLog) else None
     return reason is not None and reason.cause in (Cause.NO_QUORUM, Cause.WAITS_FOR_BIND)
 

@@ -1,96 +1,75 @@
 """Read what the API server refuses: the Events that quote it, and the workloads that these Events name."""
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
-from itertools import chain, islice, zip_longest
-from typing import Any
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from itertools import chain
 
 from webhook.common.findings.model import Finding
 from webhook.common.findings.writes import FOLLOW_CONTROLLER, RING_CONTROLLER, Write
-from webhook.common.kube.client import Client
-from webhook.common.kube.errors import ApiError
-from webhook.common.objects.raw import controller_of, mapping
-from webhook.diagnosis.explain.resources import BY_KIND, DEPLOYMENT, Resource
-from webhook.diagnosis.queries import collection_path, list_objects, server_time
+from webhook.common.objects.raw import controller_of
+from webhook.diagnosis.cluster.reads import Object, Reads
+from webhook.diagnosis.explain.resources import BY_KIND, DEPLOYMENT, EVENT, Resource
+from webhook.diagnosis.queries import list_objects, server_time
 from webhook.diagnosis.status.events import ObjectEvent
 from webhook.diagnosis.status.failed_creates import FailedCreate, lacks_pods
 from webhook.diagnosis.status.refusals import RefusedWrite, current_refusals, follower_finding
 
-MAX_WORKLOADS = 200
-"""Each object with an Event FailedCreate takes one or two requests, so only this many are read."""
-
 _POD_CREATORS = ("ReplicaSet", "StatefulSet", "DaemonSet", "Job", "ReplicationController")
+
+RESOURCES = (EVENT, DEPLOYMENT, *(resource for resource in BY_KIND.values() if resource.kind in _POD_CREATORS))
+"""The resources in which refusals show."""
 
 
 @dataclass(frozen=True, slots=True)
 class ClusterRefusals:
     """The refusals in one namespace, or in all of them."""
 
-    writes: Mapping[str, Sequence[RefusedWrite]] = field(default_factory=dict)
+    writes: Mapping[str, Sequence[RefusedWrite]]
     """The refused writes of the ring controller, by the uid of the object that has the Event."""
-    followers: Sequence[Finding] = ()
+    followers: Sequence[Finding]
     """The findings about workloads that cannot follow their channel."""
-    creates: Sequence[FailedCreate] = ()
-    unchecked: tuple[str, ...] = ()
-    """The resources that could not be read."""
+    creates: Sequence[FailedCreate]
 
 
-NO_REFUSALS = ClusterRefusals(unchecked=("events",))
-"""This stands for refusals that could not be read."""
+def read_refusals(reads: Reads, namespace: str) -> ClusterRefusals:
+    """Read the refusals in a namespace, or in all if it is empty."""
 
+    def events(fields: str) -> list[ObjectEvent]:
+        listed = list_objects(reads.client, EVENT.collection(namespace), fields=fields)
+        return reads.get(EVENT.plural, fields, lambda: list(map(ObjectEvent.read, listed))) or []
 
-def read_refusals(client: Client, namespace: str) -> ClusterRefusals:
-    """Read the refusals in a namespace, or in all if it is empty. Raise ApiError if Events cannot be listed."""
-    now, reader = server_time(client).timestamp(), _Reader(client, namespace)
-    controllers = (reader.events(f"reportingComponent={name}") for name in (RING_CONTROLLER, FOLLOW_CONTROLLER))
+    controllers = [events(f"reportingComponent={name}") for name in (RING_CONTROLLER, FOLLOW_CONTROLLER)]
     writes, followers = defaultdict(list), []
-    for refusal in current_refusals(chain(*controllers), now):
+    for refusal in current_refusals(chain(*controllers), server_time(reads.client).timestamp()):
         if refusal.write is Write.FOLLOW:
             followers.append(follower_finding(refusal))
         else:
             writes[refusal.event.uid].append(refusal)
-    creates = list(reader.failed_creates())
-    return ClusterRefusals(writes, followers, creates, tuple(sorted(reader.unchecked)))
+    return ClusterRefusals(writes, followers, _failed_creates(reads, events("reason=FailedCreate")))
 
 
-class _Reader:
-    def __init__(self, client: Client, namespace: str) -> None:
-        self._client, self._path = client, collection_path("/api/v1", "events", namespace)
-        self.unchecked: set[str] = set()
+def _failed_creates(reads: Reads, events: Iterable[ObjectEvent]) -> list[FailedCreate]:
+    """Return the objects that have an Event FailedCreate and still lack pods."""
+    by_kind: dict[Resource, dict[str, list[ObjectEvent]]] = defaultdict(lambda: defaultdict(list))
+    for event in sorted(events, key=lambda event: event.last):
+        resource = BY_KIND.get((event.api_version.rpartition("/")[0], event.kind))
+        if resource and event.reason == "FailedCreate" and event.kind in _POD_CREATORS:
+            by_kind[resource][event.uid].append(event)
+    lacking = [failure for resource, by_uid in by_kind.items() for failure in _lacking(reads, resource, by_uid)]
+    owners = [(failure.event.namespace, controller_of(failure.creator)) for failure in lacking]
+    names = [(namespace, owner["name"]) for namespace, owner in owners if owner.get("kind") == DEPLOYMENT.kind]
+    deployments = {raw["metadata"]["uid"]: raw for raw in reads.find(DEPLOYMENT, names, dict).values() if raw}
+    return [
+        FailedCreate(failure.events, failure.creator, deployments.get(owner.get("uid")))
+        for failure, (_, owner) in zip(lacking, owners, strict=True)
+    ]
 
-    def events(self, fields: str) -> Iterator[ObjectEvent]:
-        return map(ObjectEvent.read, list_objects(self._client, self._path, fields=fields))
 
-    def failed_creates(self) -> Iterator[FailedCreate]:
-        """Yield the objects that have an Event FailedCreate and still lack pods."""
-        for events in self._failures():
-            event = events[-1]
-            resource = BY_KIND.get((event.api_version.rpartition("/")[0], event.kind))
-            creator = self._get(resource, event.namespace, event.name, event.uid) if resource else None
-            if creator is not None and lacks_pods(event.kind, creator):
-                owner, deployment = controller_of(creator), None
-                if owner.get("kind") == DEPLOYMENT.kind:
-                    deployment = self._get(DEPLOYMENT, event.namespace, owner["name"], owner["uid"])
-                yield FailedCreate(events, creator, deployment)
-
-    def _failures(self) -> Iterator[list[ObjectEvent]]:
-        """Return the Events of each object by time. Namespaces take turns, so that one cannot use up the limit."""
-        found: dict[str, dict[str, list[ObjectEvent]]] = defaultdict(lambda: defaultdict(list))
-        for event in sorted(self.events("reason=FailedCreate"), key=lambda event: event.last):
-            if event.reason == "FailedCreate" and event.kind in _POD_CREATORS:
-                found[event.namespace][event.uid].append(event)
-        if sum(map(len, found.values())) > MAX_WORKLOADS:
-            self.unchecked.add(f"more than {MAX_WORKLOADS} workloads")
-        queues = (sorted(by_uid.values(), key=lambda events: -events[-1].last) for by_uid in found.values())
-        return islice(filter(None, chain.from_iterable(zip_longest(*queues))), MAX_WORKLOADS)
-
-    def _get(self, resource: Resource, namespace: str, name: str, uid: str) -> dict[str, Any] | None:
-        """Return an object, or None if it is gone, was replaced, or cannot be read."""
-        try:
-            raw = self._client.get(resource.path(namespace, name))
-        except ApiError as error:
-            if not error.not_found:
-                self.unchecked.add(resource.plural)
-            return None
-        return raw if mapping(raw, "metadata").get("uid") == uid else None
+def _lacking(reads: Reads, resource: Resource, by_uid: Mapping[str, Sequence[ObjectEvent]]) -> Iterator[FailedCreate]:
+    names = {uid: (events[-1].namespace, events[-1].name) for uid, events in by_uid.items()}
+    creators: Mapping[tuple[str, str], Object | None] = reads.find(resource, names.values(), dict)
+    for uid, name in names.items():
+        creator = creators.get(name)
+        if creator and creator["metadata"].get("uid") == uid and lacks_pods(resource.kind, creator):
+            yield FailedCreate(by_uid[uid], creator)

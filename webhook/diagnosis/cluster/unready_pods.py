@@ -1,14 +1,14 @@
 """Gather the evidence about pods that are not ready, from their logs, their Events, and the objects that they mount."""
 
 from collections import defaultdict
-from collections.abc import Callable, Collection, Iterable, Sequence
-from functools import partial
+from collections.abc import Collection, Iterable, Sequence
 from itertools import islice
 
-from webhook.common.kube.client import Client
 from webhook.controller.detection.missing_shell import shows_missing_shell
-from webhook.diagnosis.cluster.pod_events import PodEventReader, PodEvents
+from webhook.diagnosis.cluster.pod_events import PodEvents, last_steps, read_events
 from webhook.diagnosis.cluster.pod_logs import ObservedPod, PodLogs
+from webhook.diagnosis.cluster.reads import Reads
+from webhook.diagnosis.explain.resources import SOURCES
 from webhook.diagnosis.status.causes import UnreadyReason
 from webhook.diagnosis.status.mounts import Mount, reason_from_mounts
 from webhook.diagnosis.status.reported import FlaggedPods
@@ -16,18 +16,14 @@ from webhook.diagnosis.status.services import Evidence
 from webhook.diagnosis.status.startup import BLOCKED_GRACE_SECONDS, NO_SHELL, Stage, may_lack_shell
 from webhook.rings.core.pods import RingPod
 
-_MAX_MOUNT_CHECKS = 20
 _MAX_SILENT_OWNERS = 5
-
-Exists = Callable[[str, str, str], bool | None]
-"""Returns whether an object exists, given its resource, namespace, and name, or None if that is unknown."""
 
 
 class UnreadyPods:
     """Examines pods with a limited number of requests."""
 
-    def __init__(self, client: Client, exists: Exists) -> None:
-        self._logs, self._events, self._exists = PodLogs(client), PodEventReader(client), exists
+    def __init__(self, reads: Reads) -> None:
+        self._reads, self._logs = reads, PodLogs(reads)
 
     def examine(
         self, pods: Collection[ObservedPod], now: float, flagged: FlaggedPods, quoted: Sequence[RingPod]
@@ -41,7 +37,7 @@ class UnreadyPods:
         ]
         running = [pod for pod in quoted if pod.running_since and not pod.node_lost]
         with_claims = [pod for pod, container, _ in unready if container.statements.claims]
-        events = self._events.read([*running, *(pod for pod, _, _ in unready)], with_claims)
+        events = read_events(self._reads, [*running, *(pod for pod, _, _ in unready)], with_claims)
         reasons |= self._missing_mounts(((pod, container.mounts) for pod, container, _ in unready), events)
         for pod, container, guards in unready:
             may_lack = guards and pod.uid in reasons and may_lack_shell(reasons[pod.uid], container, guards)
@@ -54,7 +50,7 @@ class UnreadyPods:
             for pod, container, _ in sorted(unready, key=lambda entry: entry[0].name, reverse=True)
             if pod.node and not quotes[pod.uid] and container.stage(now) is Stage.NOT_STARTED
         }
-        steps = {owner: self._events.last_steps(*first) for owner, first in islice(silent.items(), _MAX_SILENT_OWNERS)}
+        steps = {owner: last_steps(self._reads, *first) for owner, first in islice(silent.items(), _MAX_SILENT_OWNERS)}
         quotes |= {pod.uid: steps[pod.owner] for pod, _, _ in unready if pod.owner in steps and not quotes[pod.uid]}
         return Evidence(
             reasons,
@@ -73,12 +69,15 @@ class UnreadyPods:
         for pod, mounts in pods:
             if mounts:
                 waiting[pod.namespace, mounts].append(pod)
+        needed = {(namespace, mount) for namespace, mounts in waiting for mount in mounts}
+        exists: dict[str, dict[Mount, bool]] = defaultdict(dict)
+        for kind, resource in SOURCES.items():
+            names = ((namespace, mount.name) for namespace, mount in needed if mount.kind == kind)
+            for (namespace, name), is_present in self._reads.exist(resource, names).items():
+                exists[namespace][Mount(kind, name)] = is_present
         reasons: dict[str, UnreadyReason] = {}
-        for (namespace, mounts), alike in islice(waiting.items(), _MAX_MOUNT_CHECKS):
+        for (namespace, mounts), alike in waiting.items():
             messages = (message for pod in alike for message in events.messages(pod, "FailedMount"))
-            if reason := reason_from_mounts(mounts, partial(self._mount_exists, namespace), messages):
+            if reason := reason_from_mounts(mounts, exists[namespace].get, messages):
                 reasons |= {pod.uid: reason for pod in alike}
         return reasons
-
-    def _mount_exists(self, namespace: str, mount: Mount) -> bool | None:
-        return self._exists(f"{mount.kind.lower()}s", namespace, mount.name)

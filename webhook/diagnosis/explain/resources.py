@@ -1,4 +1,4 @@
-"""Map the kinds of workloads to their names in kubectl and to their API paths."""
+"""Map the kinds of workloads, and of the objects that they use, to their names in kubectl and to their API paths."""
 
 from dataclasses import dataclass
 
@@ -15,7 +15,7 @@ class Resource:
     version: str
     kind: str
     plural: str
-    short: str
+    short: str = ""
 
     @property
     def api_version(self) -> str:
@@ -37,6 +37,18 @@ STATEFUL_SET = Resource("apps", "v1", "StatefulSet", "statefulsets", "sts")
 DAEMON_SET = Resource("apps", "v1", "DaemonSet", "daemonsets", "ds")
 REPLICA_SET = Resource("apps", "v1", "ReplicaSet", "replicasets", "rs")
 ARGO_ROLLOUT = Resource(ARGO_GROUP, "v1alpha1", "Rollout", "rollouts", "ro")
+WITH_ROLLOUTS = (DEPLOYMENT, STATEFUL_SET, DAEMON_SET)
+
+NAMESPACE = Resource("", "v1", "Namespace", "namespaces")
+SERVICE = Resource("", "v1", "Service", "services")
+SECRET = Resource("", "v1", "Secret", "secrets")
+SOURCES = {"ConfigMap": Resource("", "v1", "ConfigMap", "configmaps"), "Secret": SECRET}
+EVENT = Resource("", "v1", "Event", "events")
+CLAIM = Resource("", "v1", "PersistentVolumeClaim", "persistentvolumeclaims")
+AUTOSCALER = Resource("autoscaling", "v2", "HorizontalPodAutoscaler", "horizontalpodautoscalers")
+BUDGET = Resource("policy", "v1", "PodDisruptionBudget", "poddisruptionbudgets")
+ENDPOINT_SLICE = Resource("discovery.k8s.io", "v1", "EndpointSlice", "endpointslices")
+NETWORK_POLICY = Resource("networking.k8s.io", "v1", "NetworkPolicy", "networkpolicies")
 
 RESOURCES = (
     POD,
@@ -44,12 +56,14 @@ RESOURCES = (
     STATEFUL_SET,
     DAEMON_SET,
     REPLICA_SET,
-    Resource("batch", "v1", "Job", "jobs", ""),
+    Resource("batch", "v1", "Job", "jobs"),
     Resource("batch", "v1", "CronJob", "cronjobs", "cj"),
     Resource("", "v1", "ReplicationController", "replicationcontrollers", "rc"),
-    Resource("", "v1", "PodTemplate", "podtemplates", ""),
+    Resource("", "v1", "PodTemplate", "podtemplates"),
     ARGO_ROLLOUT,
 )
+"""The kinds that have or are a pod template."""
+
 BY_KIND = {(resource.group, resource.kind): resource for resource in RESOURCES}
 
 

@@ -14,7 +14,7 @@ from webhook.rings.core.pods import LEADS, RingPod
 from webhook.rings.core.selectable import MAX_PORTS
 
 MAX_SERVICES = 200
-"""This many Services of each namespace are compared with its pods, if each of their labels is on one of those."""
+"""On average, a pod is compared with at most this many Services of its namespace that require one of its labels."""
 
 _LEADER = (LEADER_LABEL, LEADS)
 
@@ -74,9 +74,11 @@ def client_services(
         namespace, spec = raw["metadata"]["namespace"], mapping(raw, "spec")
         labels = mapping(spec, "selector").items() - {_LEADER}
         fewest = min((by_label.get((namespace, label), []) for label in (None, *labels)), key=len)
-        if not (spec.get("selector") and fewest) or compared[namespace] == MAX_SERVICES:
+        if not (spec.get("selector") and fewest) or compared[namespace] >= MAX_SERVICES * len(
+            by_label[namespace, None]
+        ):
             continue
-        compared[namespace] += 1
+        compared[namespace] += len(fewest)
         if selected := [pod for pod in fewest if safeguards[pod.uid].labels.items() >= labels]:
             targets = [port["targetPort"] for port in objects(spec, "ports") if port.get("targetPort")]
             is_headless = spec.get("clusterIP") == "None"

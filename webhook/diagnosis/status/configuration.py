@@ -45,12 +45,13 @@ def configuration_findings(
         has_worked = any(pod.ready and older[pod.uid] for pod in workload)
         if has_worked and (failing := [pod for pod in workload if not older[pod.uid] and is_failing(pod)]):
             message = f"{join_names(list(map(name, failing)))}: failing with the current {_describe(changed)}"
-            yield Finding(RingCode.CONFIGURATION_STALLS, message, tuple(map(full_name, failing)))
+            advice = f"{RingCode.CONFIGURATION_STALLS.advice} {renewal_advice(failing, evidence.update_strategies)}"
+            yield Finding(RingCode.CONFIGURATION_STALLS, message, tuple(map(full_name, failing)), advice=advice)
         elif outdated := [pod for pod in workload if outdated_sources(pod, versions)]:
             changed = sorted({source for pod in outdated for source in outdated_sources(pod, versions)})
             message = f"{join_names(list(map(name, outdated)))}: started before the last change of the "
             has_begun = not pods_needing_rollout(workload, versions)
-            advice = _renewal_advice(outdated, evidence.update_strategies, has_begun=has_begun)
+            advice = renewal_advice(outdated, evidence.update_strategies, has_begun=has_begun)
             names = tuple(map(full_name, outdated))
             yield Finding(RingCode.CONFIGURATION_OUTDATED, message + _describe(changed), names, advice=advice)
 
@@ -102,7 +103,7 @@ def _describe(sources: Sequence[Source]) -> str:
     return join_names([str(source) for source in sources])
 
 
-def _renewal_advice(pods: Sequence[RingPod], strategies: Strategies, *, has_begun: bool) -> str:
+def renewal_advice(pods: Sequence[RingPod], strategies: Strategies, *, has_begun: bool = False) -> str:
     """Say how to replace these pods of one workload. `has_begun` says that all of them have an older template."""
     first = min(pods, key=lambda pod: (pod.ready, bool(pod.leader_label), -pod.created))
     kubectl, workload = command("kubectl -n {}", first.namespace), first.workload

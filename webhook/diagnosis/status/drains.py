@@ -38,7 +38,9 @@ def drain_findings(pods: Sequence[RingPod], evidence: Evidence, name: Name) -> I
         if obstacle := _obstacle(budgets, selected, evidence, name):
             blocked, reason, advice = obstacle
             message = f"{join_names([name(pod) for pod in blocked])} cannot be evicted, because {reason}"
-            yield Finding(RingCode.DRAIN_BLOCKED, message, tuple(map(full_name, blocked)), advice=advice)
+            names, is_in_group = tuple(map(full_name, blocked)), any(map(evidence.needs_budget, blocked))
+            deletes_pod = is_in_group and not all(pod.ready for pod in blocked)
+            yield Finding(RingCode.DRAIN_BLOCKED, message, names, advice=advice, needs_controller=deletes_pod)
     on_karpenter = (pod for pod in pods if pod.node in evidence.node_labels.of_karpenter)
     if exposed := [pod for pod in on_karpenter if evidence.safeguards[pod.uid].is_exposed_to_karpenter]:
         message = f"{join_names([name(pod) for pod in exposed])}: the data is on an emptyDir, on a node of Karpenter"

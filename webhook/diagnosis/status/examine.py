@@ -61,12 +61,11 @@ def build_report(
     return RingReport(
         scope,
         rings=tuple(without_promises(status) if status.ring in failures else status for status in statuses),
-        outside=tuple(PodStatus(pod, _pod_state(pod, cluster.marked_nodes), PeerListState.NONE) for pod in outside),
+        outside=tuple(_pod_status(pod, _pod_state(pod, cluster.marked_nodes), cluster) for pod in outside),
         findings=tuple(
             with_data_warning(each, cluster.fragile_pods) for each in findings_outside_rings(outside, cluster)
         ),
         workload_findings=tuple(dict.fromkeys(failures.values())),
-        controller_unchecked=not cluster.evidence.leases and any(facts.active_pods for facts in examined),
     )
 
 
@@ -89,7 +88,7 @@ def rings_with_unknown_peers(pods: Iterable[RingPod], scope: Scope) -> frozenset
 
 
 def _ring_status(facts: RingFacts) -> RingStatus:
-    evidence, health = facts.cluster.evidence, decide_health(facts).shown
+    health = decide_health(facts).shown
     return RingStatus(
         ring=facts.ring,
         partial=facts.partial,
@@ -99,7 +98,6 @@ def _ring_status(facts: RingFacts) -> RingStatus:
         graph=facts.graph,
         health=health,
         findings=tuple(ring_findings(facts)),
-        budgets_unchecked=evidence.budgets is None and any(map(evidence.may_keep_data, facts.active_pods)),
         groups=facts.records,
         replication=_replication(facts),
         failover=failover_times(facts, health),
@@ -121,9 +119,10 @@ def _pod_statuses(facts: RingFacts) -> tuple[PodStatus, ...]:
     by_address = {pod.address: pod for pod in facts.graph.nodes}
     first = _first_pod(facts.graph.nodes, facts.graph.peers)
     return tuple(
-        PodStatus(
+        _pod_status(
             pod,
             _pod_state(pod, facts.lost_nodes, waits_for_key=facts.waits_for_key(pod)),
+            facts.cluster,
             _peer_list_state(pod, facts, is_first=pod is first),
             tuple(
                 Peer(address, pod if address == pod.address else by_address.get(address)) for address in pod.peers or ()
@@ -131,6 +130,18 @@ def _pod_statuses(facts: RingFacts) -> tuple[PodStatus, ...]:
         )
         for pod in facts.pods
     )
+
+
+def _pod_status(
+    pod: RingPod,
+    state: PodState,
+    cluster: ClusterFacts,
+    peer_list_state: PeerListState = PeerListState.NONE,
+    peers: tuple[Peer, ...] = (),
+) -> PodStatus:
+    guards = cluster.evidence.safeguards.get(pod.uid)
+    running = (guards.protection.package, guards.release, guards.restarts) if guards else ("", "", 0)
+    return PodStatus(pod, state, peer_list_state, peers, *running)
 
 
 def _first_pod(nodes: Sequence[RingPod], peers: Mapping[str, Sequence[RingPod]]) -> RingPod | None:

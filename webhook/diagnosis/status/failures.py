@@ -8,9 +8,11 @@ from webhook.common.commands import command
 from webhook.common.findings.model import Finding, LogExcerpt
 from webhook.common.findings.pod_causes import Cause
 from webhook.common.findings.ring_codes import RingCode
+from webhook.common.objects.owners import Workload
 from webhook.common.text import join_names
 from webhook.diagnosis.status import architecture
 from webhook.diagnosis.status.causes import UnreadyReason
+from webhook.diagnosis.status.next_steps import undo_advice
 from webhook.diagnosis.status.service_log import Crash, ServiceLog
 from webhook.diagnosis.status.services import Evidence
 from webhook.diagnosis.status.startup import INIT_RUNS
@@ -29,7 +31,7 @@ _MAX_NAMED_PODS = 3
 _FAILED_SECONDS = 300.0
 """A failed pod is reported for this long. Its owner may no longer want a replacement, but never deletes it."""
 
-_ROLL_BACK = "If a new release is the cause, roll it back with kubectl rollout undo."
+_READ_LOG = "Read the service's lines in the log: kubectl logs POD -c CONTAINER."
 _KILLED_ADVICE = (
     "The kernel may have killed the service at the container's memory limit, which it shares with the Supervisor. "
     "Raise resources.limits.memory."
@@ -44,8 +46,10 @@ class FailureExaminer:
     ) -> None:
         self._pods, self._state, self._evidence, self._name = pods, state, evidence, name
         self._groups: dict[str, list[RingPod]] = defaultdict(list)
+        self._workloads: dict[Workload, list[RingPod]] = defaultdict(list)
         for pod in pods:
             self._groups[pod.service_group].append(pod)
+            self._workloads[pod.workload].append(pod)
 
     def findings(self) -> Iterator[Finding]:
         """Yield the crash loops of each group, and one finding for each other reason why pods are not Ready."""
@@ -71,8 +75,16 @@ class FailureExaminer:
 
     def _unready_finding(self, reason: UnreadyReason, pods: Sequence[RingPod]) -> Finding:
         message, first = f"{join_names([self._name(pod) for pod in pods])}: {reason.message}", pods[0]
-        quotes = _excerpt(first, [quote.text for quote in self._evidence.quotes.get(first.uid, ())])
+        said = self._evidence.quotes.get(first.uid, ())
+        quotes = _excerpt(
+            first, [quote.text for quote in said], may_have_secrets=any(quote.has_output for quote in said)
+        )
         finding = Finding(reason.cause, message, tuple(map(full_name, pods)), advice=reason.advice, kubernetes=quotes)
+        if reason.cause is Cause.OTHER_CONTAINER and reason.container:
+            logs = command("kubectl logs {} -n {} -c {}", first.name, first.namespace, reason.container)
+            finding = replace(finding, advice=f"To read the log of that container, run: {logs}")
+        if reason.cause is Cause.TEMPLATE:
+            return replace(finding, advice=f"{reason.cause.advice} {self._undo(pods)}")
         if reason is INIT_RUNS:
             log = _excerpt(first, self._log(first).output_since(0.0))
             return replace(finding, advice=self._init_advice(first), log=log)
@@ -89,16 +101,24 @@ class FailureExaminer:
 
     def _advice(self, pods: Sequence[RingPod]) -> str:
         """Return the advice for pods whose service fails in the same way, or "" for that of their finding."""
+        if not pods:
+            return ""
+        return f"{self._undo(pods)}. {cure}" if (cure := self._cure(pods)) else f"{_READ_LOG} {self._undo(pods)}"
+
+    def _undo(self, pods: Sequence[RingPod]) -> str:
+        return undo_advice(pods, self._workloads[pods[0].workload], self._evidence)
+
+    def _cure(self, pods: Sequence[RingPod]) -> str:
+        """Return the advice for a known cause, or "" if the logs show none."""
         for pod in pods:
             log, guards = self._log(pod), self._evidence.safeguards.get(pod.uid)
             siblings = [other for other in pods if other.workload == pod.workload] if log.errors else []
             if guards and (advice := owner_advice(guards.folders, log.errors, siblings)):
-                return f"{_ROLL_BACK} {advice}"
+                return advice
             if guards and (advice := mode_advice(guards.folders, log.output)):
-                return f"{_ROLL_BACK} {advice}"
+                return advice
             if log.failed_init:
-                is_latest = log.crashes[-1].hook == "init"
-                return f"{_ROLL_BACK} {self._init_advice(pod, alone=is_latest)}"
+                return self._init_advice(pod, alone=log.crashes[-1].hook == "init")
         return ""
 
     def _init_advice(self, pod: RingPod, *, alone: bool = True) -> str:
@@ -179,8 +199,8 @@ class FailureExaminer:
         return next((LogExcerpt(full_name(pod), output) for pod, output in outputs if output), None)
 
 
-def _excerpt(pod: RingPod, lines: Sequence[str]) -> LogExcerpt | None:
-    return LogExcerpt(full_name(pod), tuple(lines)) if lines else None
+def _excerpt(pod: RingPod, lines: Sequence[str], *, may_have_secrets: bool = True) -> LogExcerpt | None:
+    return LogExcerpt(full_name(pod), tuple(lines), may_have_secrets) if lines else None
 
 
 def failed_pods(pods: Sequence[RingPod], now: float, name: Callable[[RingPod], str]) -> Iterator[Finding]:
@@ -190,4 +210,5 @@ def failed_pods(pods: Sequence[RingPod], now: float, name: Callable[[RingPod], s
     for pod in {pod.owner: pod for pod in sorted(failed, key=lambda pod: pod.finished_at)}.values():
         if pod.deletion_deadline is None and (pod.owner.kind == "Pod" or now - pod.finished_at < _FAILED_SECONDS):
             message = f"{name(pod)}: the kubelet has ended the pod"
-            yield Finding(Cause.NOT_READY, message, (full_name(pod),), kubernetes=_excerpt(pod, [pod.failure]))
+            quote = _excerpt(pod, [pod.failure], may_have_secrets=False)
+            yield Finding(Cause.NOT_READY, message, (full_name(pod),), kubernetes=quote)

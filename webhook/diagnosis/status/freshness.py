@@ -1,11 +1,10 @@
 """Decide whether a controller keeps the report on a ring fresh, and promise nothing that needs one if none does."""
 
-import re
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
 from webhook.common.commands import command
-from webhook.common.findings.model import Finding
+from webhook.common.findings.model import Finding, Trait
 from webhook.common.findings.ring_codes import RingCode
 from webhook.common.text import join_clauses
 from webhook.diagnosis.formatting import format_epoch
@@ -20,11 +19,6 @@ _TAKEOVER_SECONDS = 45.0
 
 _FIRST_ROUND_SECONDS = 30.0
 """With a long Lease, a standby gets this long after the Lease has expired."""
-
-_NEEDS_CONTROLLER = re.compile(
-    r"switchover |kubectl (delete pod|rollout restart)|(takes|hands) over|continues by itself"
-)
-"""A new pod needs the controller, too: for its peers, and for its label."""
 
 _CONTROLLER_FIRST = f"First get the controller working again: see the finding {RingCode.CONTROLLER_DOWN.code}."
 
@@ -71,4 +65,5 @@ def without_promises(status: RingStatus) -> RingStatus:
 
 def _with_possible_advice(findings: Iterable[Finding]) -> Iterator[Finding]:
     for finding in findings:
-        yield replace(finding, advice=_CONTROLLER_FIRST) if _NEEDS_CONTROLLER.search(finding.advice) else finding
+        needs_controller = finding.needs_controller or Trait.NEEDS_CONTROLLER in finding.kind.traits
+        yield replace(finding, advice=_CONTROLLER_FIRST) if needs_controller else finding

@@ -3,38 +3,36 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
-from webhook.common.findings.model import Finding
+from webhook.common.findings.model import Finding, Trait
 from webhook.common.findings.ring_codes import RingCode
 from webhook.diagnosis.access import Lockout
 from webhook.diagnosis.status.report import RingReport, RingStatus
 
 _LOCKED_OUT = "First give the controller its permissions back: see the finding PermissionMissing."
-_UNCHECKED = "You may not check its permissions: if this lasts, ask the platform team to run `habitat-webhook check`."
+_UNCHECKED = (
+    "The controller needs its permissions for that, which were not checked. If this lasts, ask the platform team to "
+    "run `habitat-webhook check`."
+)
 
 
 def with_lockouts(report: RingReport, lockouts: Sequence[Lockout] | None) -> RingReport:
-    """Return the report with these lockouts. They are None if the user may not find them out."""
+    """Return the report with these lockouts. They are None if they are unknown."""
     causes = [Finding(RingCode.PERMISSION_MISSING, each.message, advice=each.role.cure) for each in lockouts or ()]
     return replace(
         report,
         rings=tuple(_without_promises(ring, lockouts) for ring in report.rings),
         workload_findings=(*causes, *report.workload_findings),
-        permissions_unchecked=lockouts is None,
     )
 
 
 def _without_promises(status: RingStatus, lockouts: Sequence[Lockout] | None) -> RingStatus:
     def advice(finding: Finding) -> str:
-        if not _promises_repair(finding):
+        if Trait.REPAIRED not in finding.kind.traits:
             return finding.advice
         if lockouts is None:
-            return f"If it has its permissions, the{finding.advice.removeprefix('The')} {_UNCHECKED}"
+            return f"{finding.advice} {_UNCHECKED}"
         namespaces = {status.ring.namespace, *(pod.partition("/")[0] for pod in finding.pods)}
         is_stopped = any(lockout.stops_controller_in(name) for lockout in lockouts for name in namespaces)
         return _LOCKED_OUT if is_stopped else finding.advice
 
     return replace(status, findings=tuple(replace(finding, advice=advice(finding)) for finding in status.findings))
-
-
-def _promises_repair(finding: Finding) -> bool:
-    return finding.advice.startswith("The controller ") and "within seconds" in finding.advice

@@ -50,6 +50,7 @@ def _pattern(
 
 
 _FLAG = r"'?(--?[a-z-]{1,40})"
+_TEMPLATE_ERROR = r'TemplateError.*?template_name: Some\("PATH"\), line_no: Some\((\d{1,6})\)'
 _DENIED = r"(?:Permission denied|Read-only file system)"
 
 LOG_PATTERNS: tuple[LogPattern, ...] = (
@@ -133,6 +134,13 @@ LOG_PATTERNS: tuple[LogPattern, ...] = (
     _pattern(
         r"Unable to start .*Invalid service group", Cause.NOT_LOADED, "the name of the service group is not valid"
     ),
+    _pattern(rf"Unable to start .*{_TEMPLATE_ERROR}", Cause.TEMPLATE, "config/{0} is not a valid template, line {1}"),
+    _pattern(
+        r'Failed to compile (?:configuration|\w+ hook): Error rendering "PATH" line (\d{1,6})',
+        Cause.TEMPLATE,
+        "the template {0} cannot be rendered, line {1}",
+        is_final=True,
+    ),
     _pattern(r"Unable to start ", Cause.NOT_LOADED, "the service cannot be loaded"),
     _pattern(
         r"The specified service group '[\w-]+\.[0-9a-f]{8}-[0-9a-f-]{27}' for binding 'NAME'",
@@ -155,9 +163,10 @@ LOG_PATTERNS: tuple[LogPattern, ...] = (
     _pattern(r"Waiting to execute hooks; election", Cause.NO_QUORUM, "the election of a leader is not over"),
     _pattern(r"Executing hooks; .* is the leader", None),
     _pattern(
-        r"Failed to load hook: TemplateError .*template_name: Some\(\"NAME\"\), line_no: Some\((\d{1,6})\)",
-        Cause.SERVICE_FAILS,
+        rf"Failed to load hook: {_TEMPLATE_ERROR}",
+        Cause.TEMPLATE,
         "the hook {0} is not a valid template, line {1}",
+        is_final=True,
     ),
     _pattern(
         r"Initialization failed! 'init' exited with status code (\d+)",

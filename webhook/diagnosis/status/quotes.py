@@ -26,6 +26,8 @@ _WITHOUT_CAUSE = frozenset(
 )
 """These reasons only repeat the state of a container, or the pod's condition PodScheduled."""
 
+_WITH_OUTPUT = frozenset({"Unhealthy", "ProbeWarning", "FailedPostStartHook", "FailedPreStopHook"})
+
 _PROGRESS = ("PodScheduled", "PodReadyToStartContainers", "Initialized", "ContainersReady")
 
 Fields = Mapping[str, Any]
@@ -39,6 +41,8 @@ class Quote:
     message: str
     source: str = ""
     """The container or the claim that it is about, unless that is the pod as a whole."""
+    has_output: bool = False
+    """Whether it repeats what a container, a probe, or a hook has printed."""
 
     @property
     def text(self) -> str:
@@ -91,7 +95,8 @@ def read_statements(pod: Fields, *, has_started: bool) -> Statements:
 def _states(container: Fields) -> Iterator[Quote]:
     state, source = mapping(container, "state"), f"container {string(container, 'name')}"
     waiting = mapping(state, "waiting")
-    yield Quote(string(waiting, "reason"), string(waiting, "message"), source)
+    reason = string(waiting, "reason")
+    yield Quote(reason, string(waiting, "message"), source, has_output=reason == "PostStartHookError")
     run = mapping(state, "terminated") or (mapping(mapping(container, "lastState"), "terminated") if waiting else {})
     if run.get("exitCode"):
         # With FallbackToLogsOnError, this is the end of the log.
@@ -99,7 +104,7 @@ def _states(container: Fields) -> Iterator[Quote]:
         is_safe = not may_repeat_secret(lines) and len(list(without_secrets(lines))) == len(lines)
         message = string(run, "message") if is_safe else ""
         is_killed = run.get("reason") == "OOMKilled"
-        yield Quote(string(run, "reason"), message or ("out of memory" if is_killed else ""), source)
+        yield Quote(string(run, "reason"), message or ("out of memory" if is_killed else ""), source, bool(message))
 
 
 def _claims(pod: Fields) -> Iterator[str]:
@@ -131,7 +136,7 @@ def _newest(events: Iterable[ObjectEvent], source: str = "") -> list[Quote]:
     by_reason: dict[str, Quote] = {}
     for event in events:
         about = source or (f"container {truncate(event.container, 63)}" if event.container else "")
-        if _has_cause(quote := Quote(event.reason, event.message, about)):
+        if _has_cause(quote := Quote(event.reason, event.message, about, event.reason in _WITH_OUTPUT)):
             by_reason.pop(event.reason, None)
             by_reason[event.reason] = quote
     return list(by_reason.values())[-_MAX_EVENTS_PER_OBJECT:]

@@ -1,17 +1,19 @@
-"""The report that `habitat-webhook status` shows: rings with their Service, keys, pods and findings.
+"""The report that `habitat-webhook status` shows: workloads, and rings with their Service, keys, pods and findings.
 
 The values of the enums appear in the JSON output, so they must not change.
 """
 
-from collections.abc import Mapping
-from dataclasses import dataclass, field
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass, field, replace
 from enum import Enum
 
 from webhook.admission.protection import ReplicationCheck
 from webhook.common.findings.model import Finding
 from webhook.common.names.rings import Ring, is_shared, may_join
+from webhook.common.objects.owners import Workload
 from webhook.diagnosis.channels import FollowerStatus
 from webhook.diagnosis.status.graph import PeerGraph
+from webhook.diagnosis.unchecked import Unchecked, failure_findings
 from webhook.rings.core.pods import LEADS, RingPod
 from webhook.rings.leaders.effects.follower_label import FOLLOWS
 from webhook.rings.leaders.record import Record
@@ -108,6 +110,9 @@ class PodStatus:
     state: PodState
     peer_list_state: PeerListState
     peers: tuple[Peer, ...] = ()
+    package: str = ""
+    release: str = ""
+    restarts: int = 0
 
     @property
     def serves(self) -> bool:
@@ -169,9 +174,6 @@ class RingStatus:
     """What the Supervisors last reported, as `health.decide_health` has corrected it, or None without a report."""
 
     findings: tuple[Finding, ...]
-    budgets_unchecked: bool = False
-    """Whether the ring has a leader group, and PodDisruptionBudgets could not be listed."""
-
     groups: Mapping[str, Record] = field(default_factory=dict)
     """The controller's record of each leader group that has pods."""
 
@@ -185,6 +187,41 @@ class RingStatus:
         """Whether the ring has several members, and all of them know each other."""
         is_lost = any(pod.state is PodState.NODE_LOST for pod in self.pods)
         return self.health is not None and self.health.whole and self.health.members > 1 and not is_lost
+
+
+class RolloutState(Enum):
+    """How far the last rollout of a workload has come."""
+
+    COMPLETE = "complete"
+    IN_PROGRESS = "in progress"
+    STUCK = "stuck"
+    """It has exceeded its deadline, or it waits for pods that fail or are refused."""
+    PAUSED = "paused"
+    ON_DELETE = "waits for deletions"
+
+
+@dataclass(frozen=True, slots=True)
+class WorkloadStatus:
+    """The summary of one workload."""
+
+    workload: Workload
+    package: str
+    releases: tuple[str, ...]
+    """The releases of its pods, beginning with that of the oldest pod."""
+    ready: int
+    desired: int
+    restarts: int
+    is_crashing: bool
+    """Whether a service keeps restarting inside its container, which `restarts` does not count."""
+    has_leader_topology: bool
+    leader: str
+    """The name of its pod that leads, or "" if none does."""
+    rollout: RolloutState | None
+    """This is None if the workload has no rollouts, or was not read."""
+
+    @property
+    def lacks_ready_pod(self) -> bool:
+        return self.desired > 0 and not self.ready
 
 
 @dataclass(frozen=True, slots=True)
@@ -202,22 +239,35 @@ class RingReport:
     followers: tuple[FollowerStatus, ...] = ()
     """The workloads that follow a Builder channel."""
 
-    unlisted_kinds: tuple[str, ...] = ()
-    """The kinds of workloads that could not be listed, and are therefore missing from `followers`."""
-
+    workloads: tuple[WorkloadStatus, ...] = ()
     workload_findings: tuple[Finding, ...] = ()
     """The findings about the installation, and about workloads, which may have no pod at all."""
 
-    refusals_unchecked: tuple[str, ...] = ()
-    """The resources that could not be read to find what the API server refuses, such as "events"."""
+    unchecked: tuple[Unchecked, ...] = ()
 
-    permissions_unchecked: bool = False
-    """Whether the user may not find out if the installation has its permissions."""
+    @property
+    def pods(self) -> list[PodStatus]:
+        return [*(pod for ring in self.rings for pod in ring.pods), *self.outside]
 
-    controller_unchecked: bool = False
-    """Whether a ring has pods, and the Lease that shows whether its controller runs could not be read."""
+    @property
+    def general_findings(self) -> list[Finding]:
+        """The findings about failed requests, the installation, and workloads."""
+        return [*failure_findings(self.unchecked), *self.workload_findings]
 
     @property
     def all_findings(self) -> list[Finding]:
-        """The findings about all rings, followed by those about pods in no ring, and about workloads."""
-        return [*(finding for ring in self.rings for finding in ring.findings), *self.findings, *self.workload_findings]
+        """The findings about all rings, followed by those about pods in no ring, and by the general ones."""
+        return [*(finding for ring in self.rings for finding in ring.findings), *self.findings, *self.general_findings]
+
+    def with_findings(self, change: Callable[[Finding], Finding]) -> RingReport:
+        """Return the report with each finding changed."""
+
+        def changed(findings: Iterable[Finding]) -> tuple[Finding, ...]:
+            return tuple(map(change, findings))
+
+        return replace(
+            self,
+            rings=tuple(replace(ring, findings=changed(ring.findings)) for ring in self.rings),
+            findings=changed(self.findings),
+            workload_findings=changed(self.workload_findings),
+        )

@@ -14,9 +14,9 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from webhook.common.findings.model import Finding
+from webhook.common.findings.model import Finding, Trait
 from webhook.common.findings.pod_causes import Cause
-from webhook.common.findings.ring_codes import BY_CONTROLLER, RingCode
+from webhook.common.findings.ring_codes import RingCode
 from webhook.common.text import join_clauses, join_names
 from webhook.diagnosis.status.applied import check_applied
 from webhook.diagnosis.status.binds import check_binds, check_bound_groups
@@ -52,7 +52,7 @@ def ring_findings(facts: RingFacts) -> Iterator[Finding]:
     for finding in findings:
         if finding.kind in expected:
             yield Finding(RingCode.CHANGING, finding.message, finding.pods)
-        elif is_refused and (finding.kind is RingCode.KEY_MISSING or finding.advice.startswith(BY_CONTROLLER)):
+        elif is_refused and Trait.REPAIRED in finding.kind.traits:
             yield replace(finding, advice=_AFTER_REFUSAL)
         else:
             yield with_data_warning(finding, facts.cluster.fragile_pods)

@@ -8,7 +8,9 @@ from typing import Any
 
 from webhook.admission.clustered import Clustering, read_clustering
 from webhook.admission.protection import InjectedPod, Protection, asks_supervisor
-from webhook.common.objects.raw import containers_of, mapping, sequence, string
+from webhook.common.objects.image_reference import ImageReference
+from webhook.common.objects.raw import containers_of, mapping, objects, sequence, string
+from webhook.common.objects.secrets import secret_names
 from webhook.diagnosis.erased_files import may_bypass_volume
 from webhook.diagnosis.status.image import ImageAdvice, read_image_advice
 from webhook.diagnosis.status.volume_owner import MountedFolders, read_mounted_folders
@@ -25,6 +27,8 @@ from webhook.inject.uninject import has_edited_timing
 from webhook.rings.core.pods import RingPod
 
 _LEADER_DELAYS = ("restart-delay", "shutdown-timeout")
+_SHORT_DIGEST_LENGTH = len("sha256:") + 12
+_CONTAINER_STATUSES = ("initContainerStatuses", "containerStatuses")
 _GROUP_BIND = re.compile(r"(?:--bind=)?[\w-]+:([\w-]+\.[\w-]+)(?:@[\w-]+)?")
 _CLOSED_GATEWAY = re.compile(r"--http-disable|--ca-certs|--listen-http[= ](?:127\.|\[::1\]|localhost:)")
 
@@ -60,6 +64,9 @@ class Safeguards:
 
     config_secrets: frozenset[str] = frozenset()
     """The Secrets that hold configuration of the service."""
+
+    secrets: frozenset[str] = frozenset()
+    """The Secrets that any container uses, except for the ring's key and the managed token."""
 
     required_secrets: frozenset[str] = frozenset()
     """The Secrets of its variables without which the container does not start, except for those of the controller."""
@@ -100,6 +107,12 @@ class Safeguards:
     loses_applied_in_restart: bool = False
     """Whether it waits for its ring, and has no place to keep the applied configuration for its next container."""
 
+    release: str = ""
+    """The version of its package, or else the tag or the start of the digest of its image."""
+
+    restarts: int = 0
+    """How often the kubelet has restarted any of its containers."""
+
     is_pending: bool = False
     is_exposed_to_karpenter: bool = False
     """Whether its only copy of the data is on an injected emptyDir, which Karpenter may delete."""
@@ -132,6 +145,7 @@ def read_safeguards(pod: Mapping[str, Any], injected: InjectedPod, ring_pod: Rin
     words += ["--listen-http", string(mapping(env, "HAB_LISTEN_HTTP"), "value")]
     lacks_script = protection.data.declaration.is_replicated and not launch.rejoins
     keeps_files = saved_state.is_on_volume(container, spec) or saved_state.has_own_shared_memory(container, spec)
+    image, status = ImageReference.parse(ring_pod.image), mapping(pod, "status")
     return Safeguards(
         container=injection.container,
         protection=protection,
@@ -145,6 +159,7 @@ def read_safeguards(pod: Mapping[str, Any], injected: InjectedPod, ring_pod: Rin
         ports=frozenset(port.get("containerPort") for c in containers_of(pod) for port in sequence(c, "ports")),
         ignores_gateway_default=injection.ignores_gateway_default,
         config_secrets=frozenset(secrets - {""}),
+        secrets=frozenset(secret_names(pod)) - {ring_pod.key.secret, *_managed_secrets(ring_pod)},
         required_secrets=_required_secrets(container, ring_pod),
         variables=ConfigVariables.read(variables, container, has_own_token=not ring_pod.gateway.managed_token),
         stop_seconds=hook.stop_seconds or launch.stop_seconds,
@@ -158,7 +173,9 @@ def read_safeguards(pod: Mapping[str, Any], injected: InjectedPod, ring_pod: Rin
         missing_delays=tuple(name for name in _LEADER_DELAYS if not _has_flag(words, name)),
         may_bypass_volume=may_bypass_volume(pod),
         loses_applied_in_restart=ring_pod.waits_for_ring and not keeps_files,
-        is_pending=mapping(pod, "status").get("phase") == "Pending",
+        release=protection.version or image.tag or image.digest[:_SHORT_DIGEST_LENGTH] or "latest",
+        restarts=sum(each.get("restartCount", 0) for name in _CONTAINER_STATUSES for each in objects(status, name)),
+        is_pending=status.get("phase") == "Pending",
         is_exposed_to_karpenter=eviction.is_exposed_to_karpenter(pod, injection, protection.data),
     )
 
@@ -179,9 +196,12 @@ def _has_flag(words: Iterable[str], option: str) -> bool:
 def _required_secrets(container: Mapping[str, Any], pod: RingPod) -> frozenset[str]:
     references = [mapping(mapping(variable, "valueFrom"), "secretKeyRef") for variable in sequence(container, "env")]
     references += [mapping(source, "secretRef") for source in sequence(container, "envFrom")]
-    managed = (pod.ring.key_secret_in(pod.namespace), pod.ring.token_secret_in(pod.namespace)) if pod.ring else ()
     names = (string(reference, "name") for reference in references if not reference.get("optional"))
-    return frozenset(names).difference(("", *managed))
+    return frozenset(names).difference(("", *_managed_secrets(pod)))
+
+
+def _managed_secrets(pod: RingPod) -> tuple[str, ...]:
+    return (pod.ring.key_secret_in(pod.namespace), pod.ring.token_secret_in(pod.namespace)) if pod.ring else ()
 
 
 def _secret_name(variable: Mapping[str, Any]) -> str:

@@ -12,7 +12,7 @@ for at in $sockets; do
     __SUPERVISOR__) ;;
     __PROXY__) forwarded=1 ;;
     ??????7F:* | *0000FFFF0000??????7F:* | 00000000000000000000000001000000:*) loopback=1 ;;
-    *) reachable=1 ;;
+    *) reachable=1 instead="$instead $((0x${at##*:}))" ;;
   esac
 done
 [ "$loopback$forwarded" != 11 ] || reachable=1

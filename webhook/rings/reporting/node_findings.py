@@ -34,9 +34,9 @@ def describe_node(node: str, pods: Sequence[RingPod], namespace: str | None, los
         message = f"node {node} does not answer. Pods on it: {names}"
         describe = command("kubectl describe node {}", node)
         first = [*list(_failovers(node, pods, lost))[:_MAX_GROUPS], f"Check the node: {describe}."]
-    return Finding(
-        kind, message, full_names, advice=" ".join([*first, *_evictions(affected, still_run=node not in lost)])
-    )
+    advice = " ".join([*first, *_evictions(affected, still_run=node not in lost)])
+    needs_controller = any(pod.leader_label or _keeps_its_name(pod) for pod in affected)
+    return Finding(kind, message, full_names, advice=advice, needs_controller=needs_controller)
 
 
 def _name(pod: RingPod, namespace: str | None) -> str:

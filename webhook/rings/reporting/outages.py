@@ -80,7 +80,8 @@ class Outage:
         if failure := next((pod.failure for pod in self.replaced if pod.failure), ""):
             cause += f". The kubelet has ended {pluralize(len(self.replaced), 'earlier pod')} ({failure})"
         message = f"{self.pods[0].service_group} cannot serve, because {cause}"
-        return Finding(RingCode.NOT_SERVING, message, tuple(sorted(map(full_name, self.pods))), advice=self._advice())
+        pods, can_move = tuple(sorted(map(full_name, self.pods))), self.successor is not None
+        return Finding(RingCode.NOT_SERVING, message, pods, advice=self._advice(), needs_controller=can_move)
 
     def _advice(self) -> str:
         if (pod := self.successor) is None:

@@ -5,8 +5,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from webhook.common.commands import Quoted, command
-from webhook.common.findings.model import Finding, Severity
-from webhook.common.findings.ring_codes import BY_CONTROLLER
+from webhook.common.findings.model import Finding, Severity, Trait
 from webhook.diagnosis.status.report import PodState, PodStatus
 from webhook.diagnosis.status.startup import UnreadyContainer
 from webhook.rings.core.pods import RingPod, full_name
@@ -70,7 +69,7 @@ def next_command(
     pod = status.pod
     if status.state is PodState.NODE_LOST:
         return command("kubectl describe node {}", pod.node)
-    if any(finding.advice.startswith(BY_CONTROLLER) for finding in findings):
+    if any(Trait.REPAIRED in finding.kind.traits for finding in findings):
         return f"{program} check"
     if status.state is PodState.NOT_INJECTED:
         return command("{} explain {} -n {}", Quoted(program), f"pod/{pod.name}", pod.namespace)

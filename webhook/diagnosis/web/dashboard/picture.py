@@ -19,6 +19,8 @@ from webhook.diagnosis.status.failover import describe_failovers
 from webhook.diagnosis.status.leaders import describe_copies
 from webhook.diagnosis.status.report import KeyStatus, PodState, PodStatus, Presence, RingReport, RingStatus
 from webhook.diagnosis.status.startup import UnreadyContainer
+from webhook.diagnosis.status.workload_table import workload_table
+from webhook.diagnosis.unchecked import remarks
 from webhook.diagnosis.web.dashboard.events import ControllerEvent, newest_first
 from webhook.diagnosis.web.dashboard.members import member_json, next_command, short_labels, state_of
 from webhook.rings.core.pods import full_name, short_name
@@ -65,8 +67,6 @@ class PageContext:
     """The controller's Events, or None if the user may not list them."""
     installation: Sequence[Finding] = ()
     """The findings about the installation."""
-    missing: Sequence[str] = ()
-    """The permissions that the user lacks, each with its consequence."""
     containers: Mapping[str, UnreadyContainer]
     """The containers of pods that are not Ready, by the pod's uid."""
 
@@ -80,19 +80,20 @@ def build_picture(report: RingReport, context: PageContext, outage: Outage | Non
     rings = {_ring_id(status): _ring_part(status, context, by_ring[_ring_id(status)]) for status in report.rings}
     if report.outside:
         rings[OUTSIDE] = _outside_part(report, context)
-    pods = [*(pod for status in report.rings for pod in status.pods), *report.outside]
-    members = [pod for pod in pods if pod.state is not PodState.TERMINATING]
-    about_workloads = [replace(finding, message=finding.sentence) for finding in report.workload_findings]
+    members = [pod for pod in report.pods if pod.state is not PodState.TERMINATING]
+    about_workloads = [replace(finding, message=finding.sentence) for finding in report.general_findings]
     overview = {
         "cluster": context.cluster,
         "namespace": report.scope.namespace,
         "program": context.program,
         "connection": context.connection,
+        "workloads": [list(map(tuple, row)) for row in workload_table(report)],
         "rings": list(rings),
         "pods": len(members),
         "ready": sum(member.serves for member in members),
         "findings": list(map(finding_json, (*context.installation, *about_workloads))),
-        "missing": list(context.missing),
+        "unchecked": remarks(report.unchecked),
+        "notServing": sum(status.lacks_ready_pod for status in report.workloads),
         "actions": None if context.events is None else list(map(asdict, events[:_MAX_EVENTS])),
         "outage": asdict(outage) if outage else None,
     }

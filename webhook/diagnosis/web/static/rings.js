@@ -61,13 +61,20 @@ function arrange() {
   renew(byId("unused"), `${counted(places.empty.length, "ring")} without pods`);
 }
 
-function showOverview({ cluster, namespace, program, connection, pods, ready, findings, missing, actions }) {
+function showOverview({ cluster, namespace, program, connection, pods, ready, findings, unchecked, notServing, actions }) {
   const troubled = [...rings.values()].filter((ring) => ring.worst === "error").length;
   const empty = [...rings.values()].filter((ring) => ring.worst === "empty").length;
   const inUse = rings.size - empty - healthyOutside();
   const where = namespace ? `namespace ${namespace}` : "any namespace";
-  renew(byId("headline"), headline(inUse, empty, troubled, where));
-  byId("headline").className = troubled ? "error" : inUse ? "ok" : "";
+  const errors = findings.filter(({ severity }) => severity === "error").length;
+  const isWrong = troubled || errors || notServing;
+  const problem = notServing
+    ? `${counted(notServing, "workload")} without a Ready pod`
+    : !troubled && errors && `${counted(errors, "error")} in ${where}`;
+  const limit = !isWrong && inUse && unchecked.length ? ", as far as could be checked" : "";
+  renew(byId("headline"), problem || headline(inUse, empty, troubled, where) + limit);
+  byId("headline").className = isWrong ? "error" : inUse ? "ok" : "";
+  showWorkloads();
   renew(byId("counts"), pods ? `${counted(pods, "pod")}, ${ready === pods ? "all" : ready.toLocaleString()} ready` : "");
   document.body.classList.toggle("everywhere", !namespace);
   renew(byId("place"), `${namespace ? where : "all namespaces"} of ${cluster}`);
@@ -78,10 +85,21 @@ function showOverview({ cluster, namespace, program, connection, pods, ready, fi
   byId("filter").hidden = rings.size <= MAX_OPEN;
   byId("none").hidden = rings.size > 0;
   if (!rings.size) renew(byId("none"), ...firstSteps(namespace, program, connection));
-  byId("missing").hidden = !missing.length;
-  renew(byId("missing").firstElementChild, `You lack ${counted(missing.length, "permission")}, so some details are not shown`);
-  renew(byId("missing").lastElementChild, ...missing.map((text) => element("li", "", text)));
+  renew(byId("unchecked"), ...unchecked.map((text) => element("p", "", text[0].toUpperCase() + text.slice(1))));
   showOutage();
+}
+
+// Shows the workloads that match the filter, those with a problem first.
+function showWorkloads() {
+  const [heading, ...rows] = parts.get("overview").workloads;
+  const text = byId("filter").value.trim();
+  const isWrong = (cells) => cells.some(([, wrong]) => wrong);
+  const shown = rows.filter((cells) => cells.some(([cell]) => cell.includes(text))).sort((a, b) => isWrong(b) - isWrong(a));
+  const row = (name, cells) => element("tr", "", ...cells.map(([cell, wrong]) => element(name, wrong ? "wrong" : "", cell)));
+  byId("workloads").hidden = !shown.length;
+  if (!shown.length) return;
+  const body = element("tbody", "", ...shown.map((cells) => row("td", cells)));
+  renew(byId("workloads"), element("table", "", element("thead", "", row("th", heading)), body));
 }
 
 // Rings without pods are neither healthy nor broken, so `inUse` does not count them.
@@ -119,7 +137,7 @@ function showOutage() {
 }
 
 document.addEventListener("focusout", () => setTimeout(() => parts.size && arrange()));
-byId("filter").addEventListener("input", arrange);
+byId("filter").addEventListener("input", () => (arrange(), showWorkloads()));
 follow(
   "/rings",
   (changes) => {

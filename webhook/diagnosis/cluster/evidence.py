@@ -1,0 +1,142 @@
+"""Read the objects that pods depend on: their configuration, the Services that they bind to, nodes, and budgets."""
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import replace
+from functools import partial
+
+from webhook.common.objects.raw import mapping, sequence, string
+from webhook.diagnosis.cluster.idle_workloads import idle_pod_labels
+from webhook.diagnosis.cluster.pod_logs import ObservedPod
+from webhook.diagnosis.cluster.reads import Name, Object, Reads
+from webhook.diagnosis.explain.resources import BUDGET, ENDPOINT_SLICE, SECRET, SERVICE, SOURCES
+from webhook.diagnosis.queries import list_objects
+from webhook.diagnosis.status.budgets import Budgets
+from webhook.diagnosis.status.causes import UnreadyReason
+from webhook.diagnosis.status.clustered import MembersServices
+from webhook.diagnosis.status.nodes import NodeLabels
+from webhook.diagnosis.status.placement import quorums
+from webhook.diagnosis.status.services import BindTarget, Evidence
+from webhook.diagnosis.status.update_strategy import Strategies, successors
+from webhook.diagnosis.variables import ABSENT, Values, read_values
+from webhook.rings.binds.bound_services import BoundService, bound_service
+from webhook.rings.configuration.sources import Source, SourceVersion, Versions, sources
+from webhook.rings.core.pods import RingPod
+from webhook.rings.leaders.placement import majority_node
+
+_MAX_NODES = 50
+_SERVICE_NAME = "kubernetes.io/service-name"
+
+# A projection is part of the key under which its results are cached, so each is created only once.
+_VERSION_READERS = {kind: partial(SourceVersion.read, kind) for kind in SOURCES}
+_VALUE_READERS = {kind: partial(read_values, kind) for kind in SOURCES}
+
+
+def with_dependencies(
+    evidence: Evidence, reads: Reads, observed: Collection[ObservedPod], namespace: str, strategies: Strategies
+) -> Evidence:
+    """Add what the user may read about the pods of a namespace, or of all namespaces."""
+    pods = [pod.member for pod in observed]
+    safeguards = {pod.uid: guards for pod, _, guards in observed if guards}
+    configured = [pod for pod in pods if sources(pod) and not pod.terminating_or_finished]
+    required = ((pod.namespace, name) for pod, _, guards in observed if guards for name in guards.required_secrets)
+    evidence = replace(
+        evidence,
+        safeguards=safeguards,
+        bound_services=_bound_services(reads, pods),
+        members_services=_members_services(reads, observed),
+        update_strategies=strategies,
+        config_versions=_config_versions(reads, [*configured, *successors(configured, strategies)]),
+        missing_secrets=frozenset(name for name, exists in reads.exist(SECRET, required).items() if not exists),
+        unusable_variables=_unusable_variables(reads, observed),
+    )
+    groups, client = quorums(pods, evidence), reads.client
+    if any(map(majority_node, groups)):
+        evidence = replace(evidence, nodes=reads.get("nodes", "usable", partial(_usable_nodes, reads)))
+    if groups or any(guards.is_exposed_to_karpenter for guards in safeguards.values()):
+        nodes = list_objects(client, "/api/v1/nodes", metadata_only=True)
+        evidence = replace(
+            evidence, node_labels=reads.get("nodes", "labels", lambda: NodeLabels.read(nodes)) or NodeLabels()
+        )
+    if safeguards:
+        budgets = list_objects(client, BUDGET.collection(namespace))
+        evidence = replace(evidence, budgets=reads.get(BUDGET.plural, namespace, lambda: Budgets(budgets)))
+    return evidence
+
+
+def _config_versions(reads: Reads, pods: Iterable[RingPod]) -> Versions:
+    used = {source for pod in pods for source in sources(pod)}
+    return {
+        Source(kind, *name): version
+        for kind, resource in SOURCES.items()
+        for name, version in reads.find(resource, _names(used, kind), _VERSION_READERS[kind]).items()
+    }
+
+
+def _unusable_variables(reads: Reads, observed: Iterable[ObservedPod]) -> dict[str, list[UnreadyReason]]:
+    """Judge the tokens of gateways, and the variables of config-from-env."""
+    active = [(pod, guards.variables) for pod, _, guards in observed if guards and not pod.terminating_or_finished]
+    used = {Source(kind, pod.namespace, name) for pod, variables in active for kind, name in variables.sources()}
+    found = {kind: reads.find(resource, _names(used, kind), _VALUE_READERS[kind]) for kind, resource in SOURCES.items()}
+
+    def find(namespace: str, kind: str, name: str) -> Values | None:
+        if (namespace, name) not in found[kind]:
+            return None
+        values = found[kind][namespace, name]
+        return ABSENT if values is None else values
+
+    return {pod.uid: list(variables.problems(partial(find, pod.namespace))) for pod, variables in active}
+
+
+def _names(used: Iterable[Source], kind: str) -> list[Name]:
+    return [(source.namespace, source.name) for source in used if source.kind == kind]
+
+
+def _members_services(reads: Reads, observed: Iterable[ObservedPod]) -> MembersServices:
+    named = {(pod.namespace, guards.clustering.members_service) for pod, _, guards in observed if guards}
+    found = reads.find(SERVICE, ((namespace, name) for namespace, name in named if name), _spec_only)
+    return {name: raw or {} for name, raw in found.items()}
+
+
+def _spec_only(raw: Object) -> Object:
+    return {"spec": mapping(raw, "spec")}
+
+
+def _bound_services(reads: Reads, pods: Iterable[RingPod]) -> dict[Name, BindTarget | None]:
+    targets = {(bind.namespace, bind.service) for pod in pods for bind in pod.service_binds}
+    found = reads.find(SERVICE, targets, _with_selector)
+    selectors = {name: each[1] for name, each in found.items() if each and each[0].cluster_ip}
+    slices = reads.by_namespace(ENDPOINT_SLICE, {name[0] for name in selectors}, _ready_service, labels=_SERVICE_NAME)
+    serving = {(namespace, name) for namespace, names in slices.items() for name in names}
+    empty = {name for name in selectors if name[0] in slices and name not in serving}
+    idle = idle_pod_labels(reads, {namespace for namespace, _ in empty})
+
+    def is_idle(name: Name, templates: Sequence[Mapping[str, str]]) -> bool:
+        return bool(selectors[name]) and any(selectors[name].items() <= labels.items() for labels in templates)
+
+    return {
+        name: BindTarget(each and each[0], name in empty, name in empty and is_idle(name, idle.get(name[0], ())))
+        for name, each in found.items()
+    }
+
+
+def _with_selector(raw: Object) -> tuple[BoundService, Mapping[str, str]]:
+    return bound_service(raw), mapping(mapping(raw, "spec"), "selector")
+
+
+def _ready_service(endpoint_slice: Object) -> str:
+    """Return the name of a slice's Service if the slice has a ready endpoint, and otherwise ""."""
+    # Pods that lack the named target ports are listed in a slice without ports, and get no traffic.
+    endpoints = sequence(endpoint_slice, "endpoints") if endpoint_slice.get("ports") else ()
+    # An endpoint without the condition counts as ready (Kubernetes API reference, EndpointConditions).
+    is_ready = any(mapping(endpoint, "conditions").get("ready") is not False for endpoint in endpoints)
+    return string(mapping(endpoint_slice["metadata"], "labels"), _SERVICE_NAME) if is_ready else ""
+
+
+def _usable_nodes(reads: Reads) -> frozenset[str]:
+    """Return some of the nodes that accept any pod. One page has enough of them to spread a group."""
+    page, _ = next(reads.client.list("/api/v1/nodes", fields="spec.unschedulable=false", limit=_MAX_NODES))
+    return frozenset(
+        node["metadata"]["name"]
+        for node in page
+        if all(taint.get("effect") == "PreferNoSchedule" for taint in sequence(mapping(node, "spec"), "taints"))
+    )

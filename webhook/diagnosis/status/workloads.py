@@ -1,0 +1,144 @@
+"""Sum up each workload: its package and releases, its Ready pods, its leader, and its rollout."""
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Any
+
+from webhook.common.findings.model import Finding, Severity
+from webhook.common.findings.pod_causes import Cause
+from webhook.common.findings.ring_codes import RingCode
+from webhook.common.names.keys import FOLLOWED, PREFIX
+from webhook.common.objects.owners import Workload
+from webhook.common.objects.raw import annotations_of, mapping, objects, string
+from webhook.controller.detection.slipped_through import requests_injection
+from webhook.controller.follow.rollout import RolloutStage, parse_rollout
+from webhook.diagnosis.channels import FollowerStatus
+from webhook.diagnosis.status.report import PodStatus, RingReport, RolloutState, WorkloadStatus
+from webhook.diagnosis.status.update_strategy import UpdateStrategy
+from webhook.inject.annotations.context import InjectionContext
+from webhook.rings.core.pods import full_name
+
+_COUNTS = ("desiredNumberScheduled", "numberReady", "updatedNumberScheduled")
+
+
+@dataclass(frozen=True, slots=True)
+class WorkloadObject:
+    """What is kept of a Deployment, a StatefulSet, or a DaemonSet."""
+
+    workload: Workload
+    desired: int
+    ready: int
+    rollout: RolloutState
+    service: str | None
+    """The package or the service that its template names, or None unless the template asks for injection."""
+    strategy: UpdateStrategy
+    follower: FollowerStatus | None
+
+    @classmethod
+    def read(cls, kind: str, raw: Mapping[str, Any]) -> WorkloadObject:
+        metadata, spec, status = (mapping(raw, part) for part in ("metadata", "spec", "status"))
+        workload = Workload(string(metadata, "namespace"), "apps", kind, string(metadata, "name"))
+        desired, ready, updated = (status.get(name, 0) for name in _COUNTS)
+        if kind != "DaemonSet":
+            desired, ready, updated = (
+                spec.get("replicas", 1),
+                *(status.get(f"{n}Replicas", 0) for n in ("ready", "updated")),
+            )
+        template = mapping(spec, "template")
+        annotations, context = annotations_of(template), InjectionContext(workload.namespace, namespace_labels=None)
+        service = string(annotations, PREFIX + "package") or string(annotations, PREFIX + "service")
+        return cls(
+            workload,
+            desired,
+            ready,
+            _rollout_state(kind, raw, has_old_pods=updated < desired),
+            service if requests_injection(template, context) and not metadata.get("deletionTimestamp") else None,
+            UpdateStrategy.read(raw),
+            FollowerStatus.read(kind, raw) if FOLLOWED in mapping(metadata, "labels") else None,
+        )
+
+
+def _rollout_state(kind: str, raw: Mapping[str, Any], *, has_old_pods: bool) -> RolloutState:
+    spec, reasons = mapping(raw, "spec"), [each.get("reason") for each in objects(mapping(raw, "status"), "conditions")]
+    if spec.get("paused"):
+        return RolloutState.PAUSED
+    if has_old_pods and mapping(spec, "updateStrategy").get("type") == "OnDelete":
+        return RolloutState.ON_DELETE
+    if parse_rollout(kind, raw).stage is RolloutStage.COMPLETE:
+        return RolloutState.COMPLETE
+    return RolloutState.STUCK if "ProgressDeadlineExceeded" in reasons else RolloutState.IN_PROGRESS
+
+
+def with_workloads(report: RingReport, listed: Iterable[WorkloadObject]) -> RingReport:
+    """Add the workloads to a report that has all other findings, and a finding for each failure that those omit."""
+    found = {each.workload: each for each in listed}
+    pods: dict[Workload, list[PodStatus]] = defaultdict(list)
+    for status in report.pods:
+        if status.pod.injected and not status.pod.terminating_or_finished:
+            pods[status.pod.workload].append(status)
+    # The Ready pods of any other workload are not injected, which has findings of its own.
+    without_pods = (key for key, each in found.items() if each.service is not None and not each.ready)
+    findings = _Findings(report.all_findings)
+    summaries = [_summary(key, pods[key], found.get(key), findings) for key in sorted({*pods, *without_pods})]
+    omitted = (finding for each in summaries for finding in _omitted(each, pods[each.workload], findings))
+    return replace(
+        report,
+        workloads=tuple(summaries),
+        workload_findings=(*report.workload_findings, *omitted),
+        followers=tuple(each.follower for each in found.values() if each.follower),
+    )
+
+
+class _Findings:
+    """Looks up the findings that name a pod or a workload."""
+
+    def __init__(self, findings: Iterable[Finding]) -> None:
+        self._by_name: dict[str, list[Finding]] = defaultdict(list)
+        for finding in findings:
+            for name in (*finding.pods, f"{finding.namespace}/{finding.subject}"):
+                self._by_name[name].append(finding)
+
+    def about(self, workload: Workload, pods: Iterable[PodStatus]) -> Iterator[Finding]:
+        for name in (f"{workload.namespace}/{workload}", *(full_name(status.pod) for status in pods)):
+            yield from self._by_name.get(name, ())
+
+    def have_error(self, workload: Workload, pods: Iterable[PodStatus]) -> bool:
+        """Return whether an error names the workload, or one of its pods that does not serve."""
+        waiting = (status for status in pods if not status.serves)
+        return any(finding.kind.severity is Severity.ERROR for finding in self.about(workload, waiting))
+
+
+def _summary(
+    workload: Workload, pods: Sequence[PodStatus], found: WorkloadObject | None, findings: _Findings
+) -> WorkloadStatus:
+    pods = sorted(pods, key=lambda status: status.pod.created)
+    has_two_templates = len({status.pod.template_hash for status in pods}) > 1
+    rollout = found.rollout if found else RolloutState.IN_PROGRESS if has_two_templates else None
+    if rollout is RolloutState.IN_PROGRESS and findings.have_error(workload, pods):
+        rollout = RolloutState.STUCK
+    return WorkloadStatus(
+        workload,
+        package=pods[-1].package if pods else (found and found.service) or "",
+        releases=tuple(dict.fromkeys(status.release for status in pods if status.release)),
+        ready=sum(status.serves for status in pods),
+        desired=found.desired if found else len(pods),
+        restarts=sum(status.restarts for status in pods),
+        is_crashing=any(finding.kind is RingCode.CRASH_LOOP for finding in findings.about(workload, pods)),
+        has_leader_topology=any(status.pod.has_leader_topology for status in pods),
+        leader=next((status.pod.name for status in pods if status.role == "leader"), ""),
+        rollout=rollout,
+    )
+
+
+def _omitted(summary: WorkloadStatus, pods: Sequence[PodStatus], findings: _Findings) -> Iterator[Finding]:
+    workload, names = summary.workload, tuple(full_name(status.pod) for status in pods if not status.serves)
+    if findings.have_error(workload, pods):
+        return
+    if summary.rollout is RolloutState.STUCK:
+        message = "its rollout has exceeded its progress deadline"
+        advice = f"{RingCode.ROLLOUT_STUCK.advice} To return to the previous pod template, {workload.undo_advice}"
+        yield Finding(RingCode.ROLLOUT_STUCK, message, names, str(workload), workload.namespace, advice)
+    elif summary.lacks_ready_pod and not any(each.kind is Cause.NOT_READY for each in findings.about(workload, pods)):
+        message = "no pod is Ready" if pods else "it has no injected pod"
+        yield Finding(RingCode.NO_READY_POD, message, names, str(workload), workload.namespace)
