@@ -240,8 +240,20 @@ TUNNEL = {"name": "tunnel", "image": "i"}
 def test_script_never_passes_before_other_pods_can_reach_a_port(
     service, tmp_path, monkeypatch, tcp, udp, neighbors, options, is_ready
 ):
-    """The tables have the form of Linux, because other tests listen on this machine."""
     monkeypatch.setattr(startup, "OPTIONAL_PORT_SECONDS", 0)
+    result = probe_with_sockets(service, tmp_path, tcp, udp, neighbors, options)
+    assert (result.returncode, b"no port that other pods can reach" in result.stdout) == (not is_ready, not is_ready)
+
+
+@needs_proc
+def test_script_names_the_ports_that_the_service_has_opened_instead(service, tmp_path, monkeypatch):
+    monkeypatch.setattr(startup, "OPTIONAL_PORT_SECONDS", 3600)
+    result = probe_with_sockets(service, tmp_path, [(ANY, 9090), (LOCAL, 7000)], [], [], {})
+    assert result.stdout == b"the service does not listen on port 8080 yet, but on 9090\n"
+
+
+def probe_with_sockets(service, tmp_path, tcp, udp, neighbors, options):
+    """The tables have the form of Linux, because other tests listen on this machine."""
     for table, sockets, state in (("tcp", [*SUPERVISOR, *tcp], "0A"), ("udp", udp, "07")):
         for suffix, length in (("", 8), ("6", 32)):
             rows = [
@@ -252,8 +264,7 @@ def test_script_never_passes_before_other_pods_can_reach_a_port(
     for neighbor in neighbors:
         pod["spec"].setdefault("initContainers" if "restartPolicy" in neighbor else "containers", []).append(neighbor)
     text = probe_of(pod)["exec"]["command"][-1].replace("/hab/svc/redis/PID", str(service.file))
-    result = subprocess.run([*service.shell, "-c", text.replace("/proc/net", str(tmp_path))], capture_output=True)
-    assert (result.returncode, b"no port that other pods can reach" in result.stdout) == (not is_ready, not is_ready)
+    return subprocess.run([*service.shell, "-c", text.replace("/proc/net", str(tmp_path))], capture_output=True)
 
 
 @needs_proc

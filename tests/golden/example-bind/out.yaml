@@ -34,7 +34,7 @@ spec:
         habitat.sh/ring: shop
         # Accepts Chef's license for this pod.
         habitat.sh/license: accept-no-persist
-        habitat.sh/injected: '{"version":"0.1.0","container":"memcached","digest":"267f32797855994d","added":{"args":["--group=production","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,3562830776,1442884808,2225209023,3390620316,2534504102,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1289856868,821479608],"startupProbe":[2082488059,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[3286881018],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[43185250,258983873,1138987844,2511422538]},"scripts":{"1405073348":{"checksProcess":true,"ports":[11211]},"1312252370":{"sleepSeconds":2,"stopSeconds":30}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"memcached","digest":"267f32797855994d","added":{"args":["--group=production","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,3562830776,1442884808,2225209023,3390620316,2534504102,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1289856868,821479608],"startupProbe":[2782467040,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[3286881018],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[43185250,258983873,1138987844,2511422538]},"scripts":{"2128898295":{"checksProcess":true,"ports":[11211]},"1312252370":{"sleepSeconds":2,"stopSeconds":30}}}'
     spec:
       containers:
         - name: memcached
@@ -133,13 +133,13 @@ spec:
                   since=$ticks; started self; age=$((ticks - since))
                   [ $age -ge 100 ] || { left=$((199 - age)); sleep 0.${left#1} && started $pid; } ||
                     fail "the service has not run for a second"
-                  sockets= instead= open=,
+                  sockets= open=,
                   for table in tcp tcp6; do
                     { read -r _; while read -r _ at _ state _ && [ $state = 0A ]; do
                       sockets="$sockets $at" open=$open$((0x${at##*:})),
                     done; } </proc/net/$table
                   done
-                  reachable= loopback= forwarded=
+                  reachable= instead= loopback= forwarded=
                   for at in $sockets; do
                     case $at in
                       *:25A6|*:259F|*:25A0) ;;
@@ -276,7 +276,7 @@ spec:
         habitat.sh/binding-mode: strict
         # Accepts Chef's license for these pods.
         habitat.sh/license: accept-no-persist
-        habitat.sh/injected: '{"version":"0.1.0","container":"shop","digest":"4f6b617887836550","added":{"args":["--group=production","--bind=sessions:sessions.$(HABITAT_POD_UID)","--binding-mode=strict","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HABITAT_POD_UID","HABITAT_SERVICE_BINDS","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,3562830776,1442884808,1966401168,1118174989,2225209023,3390620316,2534504102,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1168323343,821479608],"startupProbe":[880821092,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[2300531723],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[43185250,43185250,1138987844,2511422538]},"scripts":{"2068062666":{"checksProcess":true,"ports":[8080]},"1590084719":{"sleepSeconds":2,"stopSeconds":30}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"shop","digest":"4f6b617887836550","added":{"args":["--group=production","--bind=sessions:sessions.$(HABITAT_POD_UID)","--binding-mode=strict","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HABITAT_POD_UID","HABITAT_SERVICE_BINDS","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,3562830776,1442884808,1966401168,1118174989,2225209023,3390620316,2534504102,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1168323343,821479608],"startupProbe":[469206157,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[2300531723],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[43185250,43185250,1138987844,2511422538]},"scripts":{"578068277":{"checksProcess":true,"ports":[8080]},"1590084719":{"sleepSeconds":2,"stopSeconds":30}}}'
     spec:
       containers:
         - name: shop
@@ -382,13 +382,13 @@ spec:
                   since=$ticks; started self; age=$((ticks - since))
                   [ $age -ge 100 ] || { left=$((199 - age)); sleep 0.${left#1} && started $pid; } ||
                     fail "the service has not run for a second"
-                  sockets= instead= open=,
+                  sockets= open=,
                   for table in tcp tcp6; do
                     { read -r _; while read -r _ at _ state _ && [ $state = 0A ]; do
                       sockets="$sockets $at" open=$open$((0x${at##*:})),
                     done; } </proc/net/$table
                   done
-                  reachable= loopback= forwarded=
+                  reachable= instead= loopback= forwarded=
                   for at in $sockets; do
                     case $at in
                       *:25A6|*:259F|*:25A0) ;;

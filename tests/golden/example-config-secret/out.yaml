@@ -38,7 +38,7 @@ spec:
         # Accepts Chef's license for this pod.
         habitat.sh/license: accept-no-persist
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: habitat-config-copy
-        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"de3bc1445b1b31ee","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-config","habitat-config-copy","habitat-peers"],"volumeMounts":["/hab/user/redis/config","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","initContainers"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,1188276438,3767843031,2225209023,3350609346,2159628089,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2790890161,821479608],"startupProbe":[345002322,4174605796],"livenessProbe":[3996837079,165595581],"lifecycle":[3160201088],"volumes":[310005190,635395364,3846790771],"volumeMounts":[1327804030,550353942],"labels":[2487451466,4031141910,1052860110,2511422538],"initContainers":[99047669],"annotations":[3212645790]},"scripts":{"1911140666":{"checksProcess":true,"ports":[6379]},"4169719003":{"sleepSeconds":2,"stopSeconds":30}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"de3bc1445b1b31ee","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-config","habitat-config-copy","habitat-peers"],"volumeMounts":["/hab/user/redis/config","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","initContainers"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,1188276438,3767843031,2225209023,3350609346,2159628089,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2790890161,821479608],"startupProbe":[1005033147,4174605796],"livenessProbe":[3996837079,165595581],"lifecycle":[3160201088],"volumes":[310005190,635395364,3846790771],"volumeMounts":[1327804030,550353942],"labels":[2487451466,4031141910,1052860110,2511422538],"initContainers":[99047669],"annotations":[3212645790]},"scripts":{"685313989":{"checksProcess":true,"ports":[6379]},"4169719003":{"sleepSeconds":2,"stopSeconds":30}}}'
     spec:
       containers:
         - name: redis
@@ -135,13 +135,13 @@ spec:
                   since=$ticks; started self; age=$((ticks - since))
                   [ $age -ge 100 ] || { left=$((199 - age)); sleep 0.${left#1} && started $pid; } ||
                     fail "the service has not run for a second"
-                  sockets= instead= open=,
+                  sockets= open=,
                   for table in tcp tcp6; do
                     { read -r _; while read -r _ at _ state _ && [ $state = 0A ]; do
                       sockets="$sockets $at" open=$open$((0x${at##*:})),
                     done; } </proc/net/$table
                   done
-                  reachable= loopback= forwarded=
+                  reachable= instead= loopback= forwarded=
                   for at in $sockets; do
                     case $at in
                       *:25A6|*:259F|*:25A0) ;;

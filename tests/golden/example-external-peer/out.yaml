@@ -43,7 +43,7 @@ spec:
         habitat.sh/ring-key: redis-external-ring
         # Accepts Chef's license for this pod.
         habitat.sh/license: accept-no-persist
-        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"eba86c956a1d9211","added":{"args":["--peer=192.0.2.10","--peer=192.0.2.11:9638","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"labels":["habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle"],"sums":{"env":[798631208,2645908018,2862805618,2295655486,1087750075,2507484197,2225209023,3392950164],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1836956448,821479608],"startupProbe":[345002322,4174605796],"livenessProbe":[619218708,165595581],"lifecycle":[3160201088],"labels":[4031141910,1052860110,2511422538]},"scripts":{"1911140666":{"checksProcess":true,"ports":[6379]},"4169719003":{"sleepSeconds":2,"stopSeconds":30}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"eba86c956a1d9211","added":{"args":["--peer=192.0.2.10","--peer=192.0.2.11:9638","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"labels":["habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle"],"sums":{"env":[798631208,2645908018,2862805618,2295655486,1087750075,2507484197,2225209023,3392950164],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1836956448,821479608],"startupProbe":[1005033147,4174605796],"livenessProbe":[619218708,165595581],"lifecycle":[3160201088],"labels":[4031141910,1052860110,2511422538]},"scripts":{"685313989":{"checksProcess":true,"ports":[6379]},"4169719003":{"sleepSeconds":2,"stopSeconds":30}}}'
     spec:
       containers:
         - name: redis
@@ -130,13 +130,13 @@ spec:
                   since=$ticks; started self; age=$((ticks - since))
                   [ $age -ge 100 ] || { left=$((199 - age)); sleep 0.${left#1} && started $pid; } ||
                     fail "the service has not run for a second"
-                  sockets= instead= open=,
+                  sockets= open=,
                   for table in tcp tcp6; do
                     { read -r _; while read -r _ at _ state _ && [ $state = 0A ]; do
                       sockets="$sockets $at" open=$open$((0x${at##*:})),
                     done; } </proc/net/$table
                   done
-                  reachable= loopback= forwarded=
+                  reachable= instead= loopback= forwarded=
                   for at in $sockets; do
                     case $at in
                       *:25A6|*:259F|*:25A0) ;;

@@ -65,7 +65,7 @@ spec:
         habitat.sh/ring-key: vault-ring
         # Accepts Chef's license for these pods.
         habitat.sh/license: accept-no-persist
-        habitat.sh/injected: '{"version":"0.1.0","container":"vault","digest":"e4c1903708a3ba61","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,694325051,2346987477,2225209023,883188016,723940778,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3496085092,821479608],"startupProbe":[3130581649,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[1729946576],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[1064884246,1064884246,1052860110,2511422538]},"scripts":{"2124980164":{"checksProcess":true,"ports":[8200]},"2922187553":{"sleepSeconds":2,"stopSeconds":30}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"vault","digest":"e4c1903708a3ba61","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,694325051,2346987477,2225209023,883188016,723940778,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3496085092,821479608],"startupProbe":[2515477880,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[1729946576],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[1064884246,1064884246,1052860110,2511422538]},"scripts":{"664281403":{"checksProcess":true,"ports":[8200]},"2922187553":{"sleepSeconds":2,"stopSeconds":30}}}'
     spec:
       containers:
         - name: vault
@@ -162,13 +162,13 @@ spec:
                   since=$ticks; started self; age=$((ticks - since))
                   [ $age -ge 100 ] || { left=$((199 - age)); sleep 0.${left#1} && started $pid; } ||
                     fail "the service has not run for a second"
-                  sockets= instead= open=,
+                  sockets= open=,
                   for table in tcp tcp6; do
                     { read -r _; while read -r _ at _ state _ && [ $state = 0A ]; do
                       sockets="$sockets $at" open=$open$((0x${at##*:})),
                     done; } </proc/net/$table
                   done
-                  reachable= loopback= forwarded=
+                  reachable= instead= loopback= forwarded=
                   for at in $sockets; do
                     case $at in
                       *:25A6|*:259F|*:25A0) ;;

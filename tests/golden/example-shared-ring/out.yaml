@@ -343,7 +343,7 @@ spec:
         habitat.sh/bind: cache:redis.platform
         # Accepts Chef's license for these pods.
         habitat.sh/license: accept-no-persist
-        habitat.sh/injected: '{"version":"0.1.0","container":"billing","digest":"60b9d7b6e517ca8d","added":{"args":["--bind=cache:redis.platform","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,983799677,1620418297,2225209023,1250525469,4032765955,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3087780262,821479608],"startupProbe":[2215123615,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[627227511],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[3358173804,513910577,1052860110,2511422538]},"scripts":{"3523186020":{"checksProcess":true,"ports":[8080]},"1173385605":{"sleepSeconds":2,"stopSeconds":30}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"billing","digest":"60b9d7b6e517ca8d","added":{"args":["--bind=cache:redis.platform","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,983799677,1620418297,2225209023,1250525469,4032765955,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3087780262,821479608],"startupProbe":[2877283702,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[627227511],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[3358173804,513910577,1052860110,2511422538]},"scripts":{"2295280539":{"checksProcess":true,"ports":[8080]},"1173385605":{"sleepSeconds":2,"stopSeconds":30}}}'
     spec:
       containers:
         - name: billing
@@ -441,13 +441,13 @@ spec:
                   since=$ticks; started self; age=$((ticks - since))
                   [ $age -ge 100 ] || { left=$((199 - age)); sleep 0.${left#1} && started $pid; } ||
                     fail "the service has not run for a second"
-                  sockets= instead= open=,
+                  sockets= open=,
                   for table in tcp tcp6; do
                     { read -r _; while read -r _ at _ state _ && [ $state = 0A ]; do
                       sockets="$sockets $at" open=$open$((0x${at##*:})),
                     done; } </proc/net/$table
                   done
-                  reachable= loopback= forwarded=
+                  reachable= instead= loopback= forwarded=
                   for at in $sockets; do
                     case $at in
                       *:25A6|*:259F|*:25A0) ;;

@@ -6,7 +6,7 @@ metadata:
     habitat.sh/service: web
     habitat.sh/license: accept-no-persist
     habitat.sh/resolve-members: "true"
-    habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"7861c28f37e16a3e","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"searches":["web-members.default.svc.cluster.local"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","labels","dnsConfig","searches"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,387109734,2225209023,1675332324,1828310547,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3646070791,821479608],"startupProbe":[3104979560,4174605796],"livenessProbe":[3996837079,165595581],"lifecycle":[3433290045],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[1052860110,1199329878,1052860110,2511422538]},"scripts":{"3917982166":{"checksProcess":true,"ports":[8080]},"3514371429":{"sleepSeconds":2,"stopSeconds":30}}}'
+    habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"7861c28f37e16a3e","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"searches":["web-members.default.svc.cluster.local"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","labels","dnsConfig","searches"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,387109734,2225209023,1675332324,1828310547,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3646070791,821479608],"startupProbe":[2523266433,4174605796],"livenessProbe":[3996837079,165595581],"lifecycle":[3433290045],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[1052860110,1199329878,1052860110,2511422538]},"scripts":{"2964789033":{"checksProcess":true,"ports":[8080]},"3514371429":{"sleepSeconds":2,"stopSeconds":30}}}'
     kustomize.toolkit.fluxcd.io/substitute: disabled
   labels:
     habitat.sh/ring: default
@@ -107,13 +107,13 @@ spec:
               since=$ticks; started self; age=$((ticks - since))
               [ $age -ge 100 ] || { left=$((199 - age)); sleep 0.${left#1} && started $pid; } ||
                 fail "the service has not run for a second"
-              sockets= instead= open=,
+              sockets= open=,
               for table in tcp tcp6; do
                 { read -r _; while read -r _ at _ state _ && [ $state = 0A ]; do
                   sockets="$sockets $at" open=$open$((0x${at##*:})),
                 done; } </proc/net/$table
               done
-              reachable= loopback= forwarded=
+              reachable= instead= loopback= forwarded=
               for at in $sockets; do
                 case $at in
                   *:25A6|*:259F|*:25A0) ;;

@@ -4,7 +4,7 @@
 # SUPERVISOR, PROXY, and DECLARED are patterns for ports. FORWARDED is 1 if another container may forward connections to
 # loopback. The proxy of a mesh may do that, too.
 
-reachable= loopback= forwarded=__FORWARDED__
+reachable= instead= loopback= forwarded=__FORWARDED__
 # shellcheck disable=SC2154 # startup-listeners.sh sets `sockets`.
 for at in $sockets; do
   # The addresses are 127.0.0.0/8, its form in IPv6, and ::1, as a little-endian kernel writes them.

@@ -3,7 +3,7 @@
 
 # State 0A is TCP_LISTEN, ports are hexadecimal, and the listening sockets come first (Linux,
 # Documentation/networking/proc_net_tcp.rst). The loop stops after them: a shell needs minutes for thousands of lines.
-sockets= instead= open=,
+sockets= open=,
 for table in tcp tcp6; do
   { read -r _; while read -r _ at _ state _ && [ $state = 0A ]; do
     sockets="$sockets $at" open=$open$((0x${at##*:})),
