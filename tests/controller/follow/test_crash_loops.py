@@ -12,11 +12,11 @@ from testbed.samples import ring_pods
 from tests.controller.follow.lab import NEW, OLD, stored
 from tests.controller.follow.test_controller import ROLLING
 from tests.controller.follow.test_planner import IMAGE, MONDAY_NOON, A, B, deployment
+from webhook.common.objects.rollout import RolloutStage
 from webhook.common.runtime.log import Log
 from webhook.common.runtime.metrics import MetricsRegistry
 from webhook.controller.follow.controller import FollowController
 from webhook.controller.follow.planner import PROBATION, Decision, Failure, FollowState, plan_update
-from webhook.controller.follow.rollout import RolloutStage
 from webhook.controller.follow.workload import parse_workload
 from webhook.controller.manager import ControllerContext
 from webhook.controller.settings import ControllerSettings

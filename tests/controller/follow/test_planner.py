@@ -9,6 +9,7 @@ import pytest
 
 from testbed.manual.page import DOCS
 from tests.controller.follow.lab import manifest, stored
+from webhook.common.objects.rollout import Rollout, RolloutStage, parse_rollout
 from webhook.controller.follow.planner import (
     ChannelResult,
     Decision,
@@ -17,7 +18,6 @@ from webhook.controller.follow.planner import (
     QueryFailure,
     plan_update,
 )
-from webhook.controller.follow.rollout import Rollout, RolloutStage, parse_rollout
 from webhook.controller.follow.workload import Workload, label_value, parse_workload
 from webhook.diagnosis.channels import FollowerStatus
 from webhook.packages.images.follow_record import FollowRecord

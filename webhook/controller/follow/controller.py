@@ -15,6 +15,7 @@ from webhook.common.findings.event_reasons import EventReason
 from webhook.common.findings.writes import FOLLOW_CONTROLLER, Write
 from webhook.common.kube.errors import ApiError
 from webhook.common.kube.scope import ScopedInformer, collection_paths
+from webhook.common.objects.rollout import KINDS, RolloutStage
 from webhook.common.runtime.log import format_stack
 from webhook.common.runtime.loop import Loop
 from webhook.controller.follow.channels import ChannelCache
@@ -29,7 +30,6 @@ from webhook.controller.follow.planner import (
     plan_update,
     resume_instructions,
 )
-from webhook.controller.follow.rollout import KINDS, RolloutStage
 from webhook.controller.follow.stalls import StallDetector
 from webhook.controller.follow.workload import Workload, parse_workload
 from webhook.controller.manager import ControllerContext

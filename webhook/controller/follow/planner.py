@@ -9,7 +9,7 @@ from zoneinfo import ZoneInfo
 from webhook.common.commands import command
 from webhook.common.names.keys import FOLLOWED
 from webhook.common.objects.image_reference import ImageReference
-from webhook.controller.follow.rollout import RolloutStage
+from webhook.common.objects.rollout import RolloutStage
 from webhook.controller.follow.workload import Workload, label_value
 from webhook.inject.annotations.options import FOLLOW_WINDOW
 from webhook.inject.annotations.window import Window

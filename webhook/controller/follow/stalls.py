@@ -3,7 +3,7 @@
 import time
 from collections.abc import Iterable, Mapping
 
-from webhook.controller.follow.rollout import Rollout, RolloutStage
+from webhook.common.objects.rollout import Rollout, RolloutStage
 from webhook.controller.follow.workload import Workload
 
 

@@ -7,7 +7,7 @@ from typing import Any
 from webhook.common.names.keys import FOLLOW_STATUS, FOLLOWED
 from webhook.common.objects.image_reference import ImageReference
 from webhook.common.objects.raw import mapping
-from webhook.controller.follow.rollout import Rollout, parse_rollout
+from webhook.common.objects.rollout import Rollout, parse_rollout
 from webhook.inject.annotations.options import FOLLOW
 from webhook.inject.workloads import KubeObject, json_pointer
 from webhook.packages.images.follow import CannotFollowError, Follower, read_follower

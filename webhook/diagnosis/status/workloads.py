@@ -11,8 +11,8 @@ from webhook.common.findings.ring_codes import RingCode
 from webhook.common.names.keys import FOLLOWED, PREFIX
 from webhook.common.objects.owners import Workload
 from webhook.common.objects.raw import annotations_of, mapping, objects, string
+from webhook.common.objects.rollout import RolloutStage, parse_rollout
 from webhook.controller.detection.slipped_through import requests_injection
-from webhook.controller.follow.rollout import RolloutStage, parse_rollout
 from webhook.diagnosis.channels import FollowerStatus
 from webhook.diagnosis.status.report import PodStatus, RingReport, RolloutState, WorkloadStatus
 from webhook.diagnosis.status.update_strategy import UpdateStrategy
