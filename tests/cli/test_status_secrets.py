@@ -52,8 +52,9 @@ def test_value_of_a_secret_is_hidden_and_the_rest_of_the_line_stays(api, use, ou
     assert not any(value in shown(api) for value in ("s3cr3t", "hunter2"))
 
 
-@pytest.mark.parametrize("response", [403, 404, 500, secret("corrected = true", changed_ago=10)])
+@pytest.mark.parametrize("response", [403, 404, 500, "changed"])
 def test_output_is_not_quoted_if_the_values_that_the_pod_has_are_unknown(api, response):
+    response = secret("corrected = true", changed_ago=10) if response == "changed" else response
     failing = pods(ready=False, discovery="none", config_secret="own")
     api.update({"pods": failing, "secrets/own": response, "log": log(*crashes(3, "unknown keyword hunter2"))})
     assert ("hunter2" in shown(api), "may have values of the Secret own" in shown(api)) == (False, True)

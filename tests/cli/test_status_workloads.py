@@ -81,15 +81,16 @@ def secret(changed_ago):
 
 
 @pytest.mark.parametrize(
-    ("response", "image", "steps"),
+    ("changed_ago", "image", "steps"),
     [
-        (secret(300), "core/redis:7", [RESTART]),
-        (secret(300), "core/redis:8", [RESTART, UNDO]),
-        (secret(2000), "core/redis:8", [UNDO, RESTART]),
-        (403, "core/redis:7", [UNDO, RESTART]),
+        (300, "core/redis:7", [RESTART]),
+        (300, "core/redis:8", [RESTART, UNDO]),
+        (2000, "core/redis:8", [UNDO, RESTART]),
+        (None, "core/redis:7", [UNDO, RESTART]),
     ],
 )
-def test_rollback_is_not_advised_for_a_changed_secret(api, response, image, steps):
+def test_rollback_is_not_advised_for_a_changed_secret(api, changed_ago, image, steps):
+    response = secret(changed_ago) if changed_ago else 403
     group = old_and_new(image, config_secret="own")
     group[0]["spec"]["containers"][0]["image"] = "core/redis:7"
     api.update({"pods": group, "secrets/own": response, "redis-1/log": log(*crashes(3))})

@@ -29,7 +29,9 @@ class Unchecked:
 
 def failure_findings(unchecked: Iterable[Unchecked]) -> list[Finding]:
     """Return an error for each way in which requests have failed."""
-    return [Finding(RingCode.NOT_CHECKED, text) for text in _by_reason(each for each in unchecked if each.has_failed)]
+    return [
+        Finding(RingCode.REQUEST_FAILED, text) for text in _by_reason(each for each in unchecked if each.has_failed)
+    ]
 
 
 def remarks(unchecked: Iterable[Unchecked]) -> list[str]:

@@ -20,6 +20,7 @@ from testbed.services.packages import PUBLIC_REDIS, REDIS
 from testbed.services.results import Result
 from testbed.services.scenario import Batch, Run, Scenario
 from testbed.services.workload import LEADER, REPLICAS, Workload, host_volumes, until
+from webhook.rings.reporting.outages import RECOVERY_SECONDS
 
 FAILOVER_SECONDS, LOAD_SECONDS, KEYS = 90, 120, 1200
 STALL_SECONDS, FULL_SECONDS, WAITING_CLIENTS = (20, 55, 150), 55, 20
@@ -41,6 +42,10 @@ def _read_only(folder: Path) -> Iterator[None]:
         yield
     finally:
         machine.run("chattr", "-R", "-i", folder)
+
+
+STATUS_SECONDS = 6
+"""`status` starts this long before a stall ends."""
 
 
 def _start(run: Run, workload: Workload) -> Group:
@@ -89,6 +94,7 @@ def _stalled_leader(run: Run, seconds: int) -> None:
     workload, result = run.new(PUBLIC_REDIS, "--topology=leader", "--storage=1Gi"), Result(run.scenario.name)
     group = _start(run, workload)
     group.settle()
+    time.sleep(RECOVERY_SECONDS)  # A new leader may be unready for this long without an error.
     leader = workload.leader()
     (volume,) = (run.scratch / run.namespace).glob(f"*-{leader.name}")
 
@@ -97,11 +103,12 @@ def _stalled_leader(run: Run, seconds: int) -> None:
         with contextlib.closing(Redis(leader.address, timeout=seconds + START_SECONDS)) as client:
             return f"key:{number}" if client("SET", f"key:{number}", "value") == "OK" else ""
 
-    with ThreadPoolExecutor(WAITING_CLIENTS) as pool, disks.frozen(volume):
+    with ThreadPoolExecutor(WAITING_CLIENTS + 1) as pool, disks.frozen(volume):
         writes = [pool.submit(write, number) for number in range(WAITING_CLIENTS)]
-        time.sleep(seconds)
-        if seconds >= FULL_SECONDS:  # After a shorter time, the kubelet may not have counted three failed probes.
-            _require_error(run, result)
+        time.sleep(seconds - STATUS_SECONDS)
+        status = pool.submit(_require_error, run, result)
+        time.sleep(STATUS_SECONDS)
+    status.result()
     keys = [each.result() for each in writes if not each.exception()]
     group.settle()
     lost = [key for key in keys if redis(workload.leader().address, "GET", key) != "value"]

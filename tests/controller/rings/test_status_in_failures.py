@@ -84,8 +84,8 @@ def test_lost_node_of_the_leader_is_named_until_it_is_back(start, failure):
     name, node = leader.stored.name, leader.stored.node
     getattr(watched.actions, failure)(leader, 400)
     errors = watched.run(11)
-    heading, finding, advice, *rest = watched.lines()
-    assert not heading.endswith("3 ready")
+    finding, advice, *rest = watched.lines()
+    assert not any(line.endswith("3 ready") for line in rest)
     assert f"error NodeLost: node {node} does not answer. Pods on it: {name} (leader of web.default)" in finding
     assert "A follower that has the data takes over" in advice
     assert "about 50 seconds" in advice
@@ -142,7 +142,7 @@ def test_hanging_kubelet_is_not_a_lost_node(start):
     watched.actions.hang_kubelet(leader, 1000)
     watched.run(53)
     assert watched.run(30).keys() == {"KubeletHangs"}
-    assert f"the kubelet of node {leader.stored.node} does not report, but its pods still run" in watched.lines()[1]
+    assert f"the kubelet of node {leader.stored.node} does not report, but its pods still run" in watched.lines()[0]
     assert [event.reason for event in watched.warnings()] == ["KubeletHangs"]
 
 
@@ -150,7 +150,7 @@ def test_group_of_two_waits_for_the_mark_and_says_so(start):
     watched = start(replace(STATEFUL, placement=WORKERS[:2]))
     watched.actions.power_off(watched.cluster.labeled, 1000)
     errors = watched.run(35)
-    _, finding, advice, waiting, force, *_ = watched.lines()
+    finding, advice, waiting, force, *_ = watched.lines()
     [survivor] = [pod.stored.name for pod in watched.cluster.nodes.pods if pod.running]
     assert "NodeLost" in finding
     assert "a few seconds after Kubernetes marks the node" in advice
@@ -164,10 +164,10 @@ def test_group_of_one_gets_no_advice_about_network_policies(start):
     watched = start(replace(STATEFUL, placement=WORKERS[:1]))
     watched.actions.power_off(watched.cluster.labeled, 1000)
     errors = watched.run(20)
-    assert any("NoAnswer: web-0" in line for line in watched.lines()[:4])
+    assert any("NoAnswer: web-0" in line for line in watched.lines()[:3])
     assert not (errors | watched.run(70)).keys() & ABOUT_THE_NETWORK
     assert watched.codes()[:2] == ["NotServing", "NodeLost"]
-    advice = watched.lines()[4]
+    advice = watched.lines()[3]
     assert "web.default has no other member" in advice
     assert advice.endswith("kubectl delete pod web-0 -n apps --force")
 
@@ -176,7 +176,7 @@ def test_crash_loop_of_the_leader_comes_first(start):
     watched = start()
     watched.actions.crash_loop(watched.cluster.labeled, 1000)
     watched.run(25)
-    assert "error ServiceCrashLoop" in watched.lines()[1]
+    assert "error ServiceCrashLoop" in watched.lines()[0]
 
 
 def test_split_is_reported_while_it_lasts_and_not_long_after(start):

@@ -88,7 +88,9 @@ def run_command(api, *arguments):
     report = json.loads(result.stdout)
     findings = report.get("findings") or report.get("checks") or []
     gaps = [
-        each for each in findings if each["code"] == "NotChecked" or (each["severity"] != "ok" and "checks" in report)
+        each
+        for each in findings
+        if each["code"] == "RequestFailed" or (each["severity"] != "ok" and "checks" in report)
     ]
     return result.exit_code, [*report.get("unchecked", ()), *report.get("notLookedAt", ()), *gaps]
 
@@ -105,7 +107,7 @@ def run_dashboard(api):
             watcher.stop()
     feed = watcher.feed.follow()
     overview = json.loads([next(feed), next(feed)][1].removeprefix(b"data: "))["overview"]
-    failures = [finding for finding in overview["findings"] if finding["code"] == "NotChecked"]
+    failures = [finding for finding in overview["findings"] if finding["code"] == "RequestFailed"]
     return int(bool(failures)), [*overview["unchecked"], *failures]
 
 

@@ -152,6 +152,8 @@ def test_pod_with_the_only_copy_is_not_replaced(change, new, api):
     assert new("acme/ledger").spec == running.spec
     assert "move-data-to-a-volume.md" in refusal(new("acme/ledger", change))
     assert new("acme/ledger", change, NONE).exit_code == 0
+    running.objects["Deployment"]["spec"]["paused"] = True
+    assert "move-data-to-a-volume.md" in refusal(new("acme/ledger", change))
     running.objects["Deployment"]["spec"]["replicas"] = 0
     assert new("acme/ledger", change).exit_code == 0
 

@@ -275,3 +275,22 @@ def test_leader_that_fails_alone_gets_the_switchover_that_works(follower, ending
     [outage] = find_outages(pods, lambda _: {"web.default": record}, lambda _: {}, NOW + 100)
     advice = outage.describe(None).advice
     assert advice.endswith(ending.format(pods[1].name)) if ending else "switchover" not in advice
+
+
+@pytest.mark.parametrize(
+    ("leader", "follower", "led_for", "count"),
+    [
+        ({}, READY, 3600, 1),
+        ({}, READY, 5, 0),
+        ({}, STARTING, 3600, 0),
+        (RESTARTED, READY, 3600, 0),
+        (TERMINATING, READY, 3600, 0),
+    ],
+    ids=["stalled", "changes its role", "rollout", "restarted", "deleted"],
+)
+def test_person_is_told_at_once_about_a_leader_that_has_failed_alone(leader, follower, led_for, count):
+    pods = [numbered_pod(n, has_leader_topology=True, **f) for n, f in enumerate([LEADS | FAILED | leader, follower])]
+    copy = replace(COPY, since=NOW - led_for)
+    record = replace(REPLICAS, leader=copy, in_sync=(copy, Copy.of(pods[1], "", 0, NOW - 3600)), phase=Phase.LEADING)
+    arguments = pods, lambda _: {"web.default": record}, lambda _: {}, NOW + 1
+    assert (len(list(find_outages(*arguments, is_prompt=True))), list(find_outages(*arguments))) == (count, [])

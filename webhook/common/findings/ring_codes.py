@@ -35,8 +35,8 @@ class RingCode(FindingKind, Enum):
             "caused it, undo that change."
         ),
     )
-    NOT_CHECKED = (
-        "NotChecked",
+    REQUEST_FAILED = (
+        "RequestFailed",
         Severity.ERROR,
         "A request to the API server has failed, so the report is incomplete, and may lack other errors.",
         "Run the command again. If requests keep failing, ask the platform team. A log also needs the pod's kubelet.",

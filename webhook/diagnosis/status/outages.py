@@ -32,6 +32,7 @@ def visible_outages(
         lambda ring: read_service_state(by_ring.get(ring)),
         now,
         lambda pod: unready_since(pod.ring).get(workload_key(pod), math.inf) if pod.ring else math.inf,
+        is_prompt=True,
     ):
         pod = outage.pods[0]
         if pod.leader_label or not (pod.has_leader_topology and pod.ring and scope.is_partial(pod.ring)):

@@ -117,9 +117,9 @@ def _object_notes(
 
 
 def replaces_pods(document: Mapping[str, Any], running: StoredObject) -> bool:
-    """Return whether applying a workload of the same kind starts a rollout."""
+    """Return whether applying a workload of the same kind starts a rollout, at the latest when it is resumed."""
     printed, live = split_object(document), running.fields
-    result = {path: live[path] for path in running.left_by_apply(printed)} | printed
+    result = {path: live[path] for path in running.left_by_apply(printed)} | printed | {("spec", "paused"): False}
     return _starts_rollout((path for path in live | result if live.get(path) != result.get(path)), live, result)
 
 

@@ -102,10 +102,13 @@ def find_outages(
     read_services: Callable[[Ring], ServiceState],
     now: float,
     remembered: Callable[[RingPod], float] = lambda _: math.inf,
+    *,
+    is_prompt: bool = False,
 ) -> Iterator[Outage]:
     """Yield the outages among the pods of any number of rings. `now` is in seconds since the epoch.
 
-    `remembered` returns since when the controller has seen no Ready pod in the workload of a pod.
+    `remembered` returns since when the controller has seen no Ready pod in the workload of a pod. `is_prompt` is for a
+    person who asks now: a leader that has failed alone then gets no time, although it is too early for an alert.
     """
     if all(pod.ready and not pod.leader_label for pod in pods):
         return
@@ -125,6 +128,23 @@ def find_outages(
         start = _outage_start(members, replaced, record, since)
         if outage := _find_outage(members, record, summary, start, now):
             yield replace(outage, replaced=replaced)
+        elif is_prompt and (leader := _failed_alone(members, record)):
+            yield Outage(Symptom.LEADER_NOT_READY, [leader])
+
+
+def _failed_alone(members: Sequence[RingPod], record: Record) -> RingPod | None:
+    """Return a leader that is no longer Ready, although no failover, rollout, or restart of a container explains it."""
+    leader, *others = sorted(members, key=lambda pod: not pod.leader_label)
+    has_settled = (leader.unready_since or 0.0) > record.led_since + RECOVERY_SECONDS
+    is_alone = all(pod.live and pod.ready for pod in others)
+    return leader if _is_kept_unready(leader, record) and leader.has_been_ready and has_settled and is_alone else None
+
+
+def _is_kept_unready(pod: RingPod, record: Record) -> bool:
+    """Return whether the controller keeps this pod as the leader, although it runs and is not Ready."""
+    if not (pod.leader_label and record.leader and record.phase is Phase.LEADING):
+        return False
+    return shows_container_of(pod, record.leader) and pod.live and not (pod.ready or pod.node_lost)
 
 
 def _groups(pods: Sequence[RingPod]) -> Iterable[tuple[list[RingPod], list[RingPod]]]:
@@ -192,10 +212,9 @@ def _find_outage(
 def _successor(symptom: Symptom, members: Sequence[RingPod], record: Record) -> RingPod | None:
     """Return a follower in sync, if the controller keeps a leader that runs and is not Ready."""
     leader = next((pod for pod in members if pod.leader_label), None)
-    if symptom is Symptom.NO_FOLLOWER or record.phase is not Phase.LEADING or not leader or not record.leader:
-        return None
-    is_kept = shows_container_of(leader, record.leader) and leader.live and not (leader.ready or leader.node_lost)
-    if not (is_kept and leader.controller_picks_leader):
+    if symptom is Symptom.NO_FOLLOWER or not (
+        leader and leader.controller_picks_leader and _is_kept_unready(leader, record)
+    ):
         return None
     followers = [pod for pod in members if pod.namespace == leader.namespace]
     if symptom is Symptom.NO_READY_POD:

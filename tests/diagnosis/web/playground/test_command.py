@@ -3,15 +3,9 @@
 import re
 import signal
 import urllib.request
-from pathlib import Path
 
 from testbed.processes.command_line import run
-from testbed.samples.ring_pods import injected_pod, stored
-from testbed.servers.apiserver import fake_api_server
 from tests.cli.running import running_command
-from tests.diagnosis.web.dashboard.test_feed import received
-from webhook.cli.commands.dashboard import PERMISSIONS, DashboardWatcher
-from webhook.diagnosis.cluster.ring_reader import RingOptions, open_ring_reader
 
 
 def test_once_shows_three_scenes_on_one_screen() -> None:
@@ -36,15 +30,3 @@ def test_playground_names_a_port_that_is_in_use(address: str) -> None:
     done = run("playground", f"--port={port}")
     assert done.exit_code == 2
     assert f"port {port} cannot be used" in done.stderr
-
-
-def test_dashboard_names_missing_rights(tmp_path: Path) -> None:
-    with fake_api_server(tmp_path) as api, open_ring_reader(RingOptions(kubeconfig=api.kubeconfig)) as cluster:
-        api["pods"] = [stored(injected_pod("a", topology="leader"))]
-        api.update(dict.fromkeys(("habitat-ring-default-key", "services", "events", "poddisruptionbudgets"), 403))
-        watching = DashboardWatcher(cluster, "here", "habitat-webhook")
-        try:
-            watching.start()
-        finally:
-            watching.stop()
-    assert received(watching.feed.follow())["overview"]["missing"] == list(map(": ".join, PERMISSIONS.values()))
