@@ -9,6 +9,7 @@ from testbed import ROOT
 from testbed.compatibility.certificates import certificate_objects
 from testbed.servers.apiserver import fake_api_server
 from testbed.servers.builder import fake_builder
+from webhook.common.names.keys import FOLLOWED
 
 INPUTS = Path(__file__).parent / "inputs"
 
@@ -53,6 +54,7 @@ def running_scenarios(directory: Path) -> Iterator[tuple[dict[str, list[str]], d
         api.update(json.loads((ROOT / "tests/stored/samples/cluster-0.1.0.json").read_text()))
         for webhook in api["mutatingwebhookconfigurations"][0]["webhooks"]:
             webhook["clientConfig"] |= configuration["webhooks"][0]["clientConfig"]
+        api["shop/deployments"][0]["metadata"]["labels"] = {FOLLOWED: "1.0.0"}  # The controller labels each follower.
         builder.promote("acme/web/1.1.0/20260201000000")
         variables = {"KUBECONFIG": str(api.kubeconfig), "HAB_BLDR_URL": builder.url}
         yield {name: command.split() for name, command in _COMMANDS.items()}, variables
