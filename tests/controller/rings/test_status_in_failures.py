@@ -86,7 +86,8 @@ def test_lost_node_of_the_leader_is_named_until_it_is_back(start, failure):
     errors = watched.run(11)
     finding, advice, *rest = watched.lines()
     assert not any(line.endswith("3 ready") for line in rest)
-    assert f"error NodeLost: node {node} does not answer. Pods on it: {name} (leader of web.default)" in finding
+    assert finding.startswith("error NodeLost: Ring/default in namespace apps: ")
+    assert finding.endswith(f"node {node} does not answer. Pods on it: {name} (leader of web.default)")
     assert "A follower that has the data takes over" in advice
     assert "about 50 seconds" in advice
     assert not any(f"{name} leads" in line or "all know each other" in line for line in rest)
@@ -164,7 +165,7 @@ def test_group_of_one_gets_no_advice_about_network_policies(start):
     watched = start(replace(STATEFUL, placement=WORKERS[:1]))
     watched.actions.power_off(watched.cluster.labeled, 1000)
     errors = watched.run(20)
-    assert any("NoAnswer: web-0" in line for line in watched.lines()[:3])
+    assert any("NoAnswer: Ring/default in namespace apps: web-0" in line for line in watched.lines()[:3])
     assert not (errors | watched.run(70)).keys() & ABOUT_THE_NETWORK
     assert watched.codes()[:2] == ["NotServing", "NodeLost"]
     advice = watched.lines()[3]
