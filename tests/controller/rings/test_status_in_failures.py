@@ -92,7 +92,7 @@ def test_lost_node_of_the_leader_is_named_until_it_is_back(start, failure):
     assert "about 50 seconds" in advice
     assert not any(f"{name} leads" in line or "all know each other" in line for line in rest)
     errors |= watched.run(60)
-    assert "evicts its pods at about" in watched.lines()[2]
+    assert "evicts its pods at about" in watched.lines()[1]
     errors |= watched.run(300)
     assert watched.codes() == ["NodeLost"]
     assert watched.lines()[2].endswith(f"kubectl delete pod {name} -n apps --force")
