@@ -6,7 +6,9 @@ Work is measured in executed lines and in bytes rather than seconds, so the resu
 import json
 from collections.abc import Callable
 from functools import partial
+from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 import yaml
@@ -14,6 +16,7 @@ import yaml
 from testbed.processes.command_line import DEPLOYMENT, inject, run, template, workload
 from tests.cli.test_convert import HABITAT
 from tests.support.work import peak, steps
+from webhook.admission.policy.policy import Policy
 from webhook.common.manifests.nodes import MAX_DEPTH
 from webhook.common.manifests.write import block_lines
 from webhook.inject import InjectionContext, apply
@@ -97,6 +100,8 @@ def test_small_workload_costs_little_time_and_only_its_text_in_memory() -> None:
             "inject - --diff",
             lambda n: "---\n".join(DEPLOYMENT.replace("name: redis", f"name: r-{i}") for i in range(n)),
         ),
+        ("inject - --diff", workload_list),
+        ("inject - --diff", lambda n: json.dumps(yaml.safe_load(workload_list(n)))),
         ("convert -", lambda n: json.dumps({"apiVersion": "v1", "kind": "List", "items": [HABITAT] * n})),
     ],
 )
@@ -113,3 +118,27 @@ def test_input_beyond_a_limit_costs_only_what_was_read() -> None:
 
     assert "nested more than" in inject(deep(10)).stderr
     assert steps(lambda: inject(deep(100_000))) <= SLACK * steps(lambda: inject(deep(10)))
+
+
+def test_limit_on_aliases_holds_for_the_whole_input(tmp_path: Path) -> None:
+    document = f"kind: A\na: &a {'x' * 1000}\nb: [{'*a, ' * 600}]\n"
+    assert inject(document).exit_code == 0
+    for name in ("a.yaml", "b.yaml"):
+        (tmp_path / name).write_text(document)
+    for result in (inject(f"{document}---\n{document}"), run("inject", tmp_path)):
+        assert "the aliases expand to too much text" in result.stderr
+
+
+def test_policy_test_reads_a_policy_once_for_all_of_its_tests(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    header = "apiVersion: policy.habitat.sh/v1\nkind: Policy"
+    (tmp_path / "policy.yaml").write_text(f"{header}\nrules: []\n")
+    (tmp_path / "web.yaml").write_text(DEPLOYMENT)
+    case = {"name": "a", "file": "../web.yaml", "expect": {"decision": "inject"}}
+    for team in ("a", "b"):
+        (tmp_path / team).mkdir()
+        (tmp_path / team / "test.yaml").write_text(
+            f"{header}Test\npolicy: ../policy.yaml\ncases: [{json.dumps(case)}]\n"
+        )
+    monkeypatch.setattr(Policy, "load", load := Mock(wraps=Policy.load))
+    assert run("policy", "test", tmp_path).exit_code == 0
+    load.assert_called_once()

@@ -1,7 +1,7 @@
 """Render a unified diff that `patch` can apply."""
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from difflib import SequenceMatcher
 from typing import Literal
 
@@ -14,12 +14,15 @@ Tag = Literal["replace", "delete", "insert", "equal"]
 Opcode = tuple[Tag, int, int, int, int]
 """difflib's description of a change: its tag, the range of old lines, and the range of new lines."""
 
+_FIRST_ITEM = re.compile(r'^ {0,4}"?items"?:.*\n(?:[ \t\r]*(?:#.*)?\n)*+( *)', re.MULTILINE)
+"""The key `items` of a List in YAML or JSON, and the indentation of the next line."""
+
 _COLORS = {"+": "green", "-": "red", "@": "cyan"}
 
 
 def unified_diff(name: str, documents: Sequence[tuple[str, str]]) -> Iterator[str]:
     """Yield the lines of one file's diff. `documents` has the old and the new text of each document in the file."""
-    matcher = _DocumentMatcher(documents)
+    matcher = _ObjectMatcher(pair for texts in documents for pair in _pair_objects(*texts))
     for number, hunk in enumerate(matcher.get_grouped_opcodes()):
         if not number:
             yield from (f"--- {name}\tbefore", f"+++ {name}\tafter")
@@ -48,18 +51,29 @@ def _prefixed_lines(prefix: str, lines: Sequence[str]) -> Iterator[str]:
             yield "\\ No newline at end of file"
 
 
-class _DocumentMatcher(SequenceMatcher[str]):
-    """A matcher that compares a file document by document.
+def _pair_objects(old: str, new: str) -> Iterable[tuple[str, str]]:
+    """Split both texts of a List before each item. Any other document stays whole."""
+    olds, news = _split_list(old), _split_list(new)
+    return zip(olds, news, strict=True) if len(olds) == len(news) else [(old, new)]
 
-    Comparing the whole file at once would take difflib time that is cubic in the number of documents.
+
+def _split_list(text: str) -> list[str]:
+    first = _FIRST_ITEM.search(text)
+    return re.split(rf"(?m)^(?= {{0,{len(first[1])}}}[^\s#])", text) if first else [text]
+
+
+class _ObjectMatcher(SequenceMatcher[str]):
+    """A matcher that compares a file object by object.
+
+    Comparing the whole file at once would take difflib time that is cubic in the number of objects.
     """
 
-    def __init__(self, documents: Sequence[tuple[str, str]]) -> None:
+    def __init__(self, objects: Iterable[tuple[str, str]]) -> None:
         super().__init__()
         self.before: list[str] = []
         self.after: list[str] = []
         self._opcodes: list[Opcode] = []
-        for texts in documents:
+        for texts in objects:
             old, new = map(_LINE.findall, texts)
             for opcode in SequenceMatcher(None, old, new).get_opcodes():
                 self._add(*opcode)
@@ -67,7 +81,7 @@ class _DocumentMatcher(SequenceMatcher[str]):
             self.after += new
 
     def _add(self, tag: Tag, old: int, old_end: int, new: int, new_end: int) -> None:
-        """Add an opcode of the next document. Unchanged lines on both sides of a document boundary are merged."""
+        """Add an opcode of the next object. Unchanged lines on both sides of a boundary are merged."""
         old, old_end = (len(self.before) + line for line in (old, old_end))
         new, new_end = (len(self.after) + line for line in (new, new_end))
         if self._opcodes and self._opcodes[-1][0] == tag == "equal":

@@ -9,5 +9,5 @@ tags in files, and `installation` renders the manifests of `habitat-webhook inst
 
 Files are read as `kubectl` does: in UTF-8 or UTF-16, and the last of duplicate keys wins. Values that are nested more
 than 200 levels deep are refused, and so are aliases that expand to more than a million characters beyond the length of
-their document. Documents are parsed one at a time, so time and memory grow linearly.
+the whole input. Documents are parsed one at a time, so time and memory grow linearly.
 """

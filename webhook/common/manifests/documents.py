@@ -14,7 +14,7 @@ import click
 
 from webhook.common.manifests.encoding import decode
 from webhook.common.manifests.json_stream import dump_json, is_json_object, read_json
-from webhook.common.manifests.nodes import YamlDocument, read_stream, value_of
+from webhook.common.manifests.nodes import AliasBudget, YamlDocument, read_stream, value_of
 from webhook.common.manifests.syntax_hints import json_hint
 from webhook.common.runtime.errors import UnreadableInputError
 from webhook.common.runtime.terminal import echo
@@ -77,6 +77,7 @@ class ManifestReader:
         self.names = names
         self.errors: list[UnreadableInputError] = []
         self.warnings: list[UnreadableInputError] = []
+        self._named = frozenset(map(_display_name, names))
         self._files: list[_File] = []
         if self.names.count("-") > 1:
             raise UnreadableInputError(
@@ -105,7 +106,7 @@ class ManifestReader:
 
     def is_named(self, document: Document) -> bool:
         """Return whether the user named the document's file, and not its directory."""
-        return document.source in map(_display_name, self.names)
+        return document.source in self._named
 
     def empty_input_error(self) -> UnreadableInputError:
         """Return the error for input without any object."""
@@ -126,9 +127,10 @@ class ManifestReader:
     def _documents(
         self, word: str, warnings: list[UnreadableInputError], errors: list[UnreadableInputError]
     ) -> Iterator[Document]:
+        budget = AliasBudget(sum(len(file.text) for file in self._files))
         for file in self._files:
             if file.documents is None:
-                yield from _parse_yaml(file.text, file.source, warnings, errors, word)
+                yield from _parse_yaml(file.text, file.source, warnings, errors, budget, word)
             else:
                 yield from file.documents
 
@@ -186,10 +188,16 @@ def parse(text: str, source: str, warnings: list[UnreadableInputError]) -> list[
     errors: list[UnreadableInputError] = []
     documents = _parse_json(text, source, warnings)
     if documents is None:
-        documents = list(_parse_yaml(text, source, warnings, errors))
+        documents = list(_parse_yaml(text, source, warnings, errors, AliasBudget(len(text))))
     if errors:
         raise errors[0]
     return documents
+
+
+def first_document(content: bytes, source: str) -> Document:
+    """Parse only the first document, as Go's `yaml.YAMLToJSON` does. Raises UnreadableInputError."""
+    _, text = next(_split_stream(decode(content, source)), (0, ""))
+    return next(iter(parse(text, source, [])), Document(source, 1, None, "", None))
 
 
 def _parse_json(text: str, source: str, warnings: list[UnreadableInputError]) -> list[Document] | None:
@@ -222,7 +230,12 @@ def _is_yaml(text: str, source: str) -> bool:
 
 
 def _parse_yaml(
-    text: str, source: str, warnings: list[UnreadableInputError], errors: list[UnreadableInputError], word: str = ""
+    text: str,
+    source: str,
+    warnings: list[UnreadableInputError],
+    errors: list[UnreadableInputError],
+    budget: AliasBudget,
+    word: str = "",
 ) -> Iterator[Document]:
     """Yield the documents of a YAML text. Documents whose text does not contain `word` are skipped."""
     number = 1
@@ -230,7 +243,7 @@ def _parse_yaml(
         if word not in piece:
             continue
         try:
-            parts = read_stream(piece, source, first_line=line)
+            parts = read_stream(piece, source, first_line=line, budget=budget)
             values = [value_of(part.root, source, warnings) if part.root else None for part in parts]
         except UnreadableInputError as error:
             errors.append(error)

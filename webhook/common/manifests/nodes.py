@@ -20,7 +20,7 @@ MAX_DEPTH = 200
 """The maximum nesting depth. The deepest real objects, schemas of CustomResourceDefinitions, have about 60 levels."""
 
 MAX_ALIAS_EXPANSION = 1_000_000
-"""How many characters aliases may add to a stream. Manifests need fewer, and expanding this many is still fast."""
+"""How many characters aliases may add to an input. Manifests need fewer, and expanding this many is still fast."""
 
 _NODE_SIZE = 10
 """The number of characters that each node counts as, in addition to its text."""
@@ -96,14 +96,23 @@ class YamlDocument:
     """Whether the document ends with `...`."""
 
 
-def read_stream(text: str, source: str, *, first_line: int = 0, max_nodes: int | None = None) -> list[YamlDocument]:
+class AliasBudget:
+    """The number of characters that aliases may still add to an input of the given length."""
+
+    def __init__(self, length: int) -> None:
+        self.left = MAX_ALIAS_EXPANSION + length
+
+
+def read_stream(
+    text: str, source: str, *, first_line: int = 0, max_nodes: int | None = None, budget: AliasBudget | None = None
+) -> list[YamlDocument]:
     """Split YAML into documents whose texts add up to the whole text. Raises UnreadableInputError.
 
     `first_line` is where the text begins in its file. `max_nodes` limits the number of nodes in all documents
-    together, which bounds the memory.
+    together, which bounds the memory. All texts of one input share a `budget`.
     """
     try:
-        parts = list(_Composer(text, source, first_line, max_nodes).parts())
+        parts = list(_Composer(text, source, first_line, max_nodes, budget or AliasBudget(len(text))).parts())
     except (yaml.YAMLError, UnicodeEncodeError) as error:
         raise _syntax_error(error, text, source, first_line) from error
     if not parts:
@@ -148,14 +157,14 @@ class _Composer:
     The limits apply to the whole stream, so the cost is linear in its length.
     """
 
-    def __init__(self, text: str, source: str, first_line: int, max_nodes: int | None) -> None:
+    def __init__(self, text: str, source: str, first_line: int, max_nodes: int | None, budget: AliasBudget) -> None:
         # kubectl adds a missing last line break, too (kubernetes/apimachinery, pkg/util/yaml/decoder.go, LineReader)
         self._text, self._colon_mask = _mask_colons(text if text.endswith("\n") else text + "\n")
         self._next_event: Callable[[], Any] = _PARSER(self._text).get_event
         self._source = source
         self._first_line = first_line
         self._nodes_left = max_nodes
-        self._expansion_left = MAX_ALIAS_EXPANSION + len(text)
+        self._budget, self._expansion_left = budget, budget.left
         self._anchors: dict[str, Node] = {}
         self._open_anchors: set[str] = set()
 
@@ -174,6 +183,7 @@ class _Composer:
             part.closed = self._next_event().explicit
             is_first = False
             yield part
+        self._budget.left = self._expansion_left  # A refused text is never expanded, so it costs nothing.
 
     def _node(self, event: Any, depth: int) -> Node:
         if self._nodes_left is not None:
@@ -204,7 +214,7 @@ class _Composer:
         target = self._anchors[anchor]
         self._expansion_left -= target.size
         if self._expansion_left < 0:
-            raise self._error(event, "the aliases expand to too much text", "use fewer aliases, or split the file")
+            raise self._error(event, "the aliases expand to too much text", "use fewer aliases, or split the input")
         mark = event.start_mark
         node = Node("alias", mark.index, event.end_mark.index, self._first_line + mark.line, mark.column)
         node.target, node.size, node.has_alias = target, target.size, True

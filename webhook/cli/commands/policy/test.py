@@ -1,7 +1,10 @@
 """`habitat-webhook policy test`: run the tests of a policy."""
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from functools import cache
+from os.path import realpath
 from pathlib import Path
+from typing import Any
 
 import click
 
@@ -42,11 +45,24 @@ def run_tests(paths: tuple[Path, ...], output: str) -> None:
 
     Tests are YAML files of kind PolicyTest in DIR or its subdirectories. You can also name a single file.
     """
-    results = [result for path in paths for file in _find_test_files(path) for result in _run_file(file)]
+    policies, manifests = _read_once(load_policy), _read_once(_read_values)
+    files = (file for path in paths for file in _find_test_files(path))
+    results = [result for file in files for result in _run_file(file, policies, manifests)]
     if not results:
         raise CommandError(f"no test found: {', '.join(map(str, paths))} has no .yaml file of kind {KIND}")
     failed = any(result["differences"] for result in results)
     print_result(output, lambda: results, lambda: cases_text(results), failed=failed)
+
+
+def _read_once[T](read: Callable[[Path], T]) -> Callable[[Path], T]:
+    """Cache a reader by the real path of each file, which tests in different directories spell differently."""
+    first_spelling: dict[str, Path] = {}
+    cached = cache(read)
+    return lambda path: cached(first_spelling.setdefault(realpath(path), path))
+
+
+def _read_values(file: Path) -> list[Any]:
+    return [document.value for document in read_documents([str(file)])]
 
 
 def _find_test_files(path: Path) -> list[Path]:
@@ -69,35 +85,34 @@ def _is_test_file(file: Path) -> bool:
     return any((key.value, value.value) == ("kind", KIND) for root in roots for key, value in root.pairs)
 
 
-def _run_file(file: Path) -> Iterator[CaseResult]:
+def _run_file(
+    file: Path, policies: Callable[[Path], Policy], manifests: Callable[[Path], list[Any]]
+) -> Iterator[CaseResult]:
     try:
         suite: Suite = read_object(read_bytes(file), str(file), SUITE)
     except OSError as error:
         raise CommandError(f"{file}: {error.strerror}") from error
     except PolicyError as error:
         raise CommandError(str(error)) from error
-    policy = load_policy(file.parent / suite.policy)
+    policy = policies(file.parent / suite.policy)
     for case in suite.cases:
+        workload = _only_workload(manifests(file.parent / case.file) if case.file else [case.workload], file, case)
         differences = [
             {"what": subject, "expected": expected, "found": actual}
-            for subject, expected, actual in _run_case(file, case, policy)
+            for subject, expected, actual in _run_case(case, workload, policy)
         ]
         yield {"file": str(file), "line": case.line, "case": case.name, "differences": differences}
 
 
-def _run_case(file: Path, case: Case, policy: Policy) -> Iterator[tuple[str, str, str]]:
+def _run_case(case: Case, workload: KubeObject, policy: Policy) -> Iterator[tuple[str, str, str]]:
     """Yield the subject, the expected value, and the actual value of each expectation that is not met."""
-    workload = _load_workload(file, case)
     context = InjectionContext(
         namespace=case.namespace, namespace_labels=case.namespace_labels, claim_templates=workload.claim_templates
     )
     yield from case.expected.differences(evaluate(policy, workload, policy.apply_to(context, workload.pod)))
 
 
-def _load_workload(file: Path, case: Case) -> KubeObject:
-    values = [case.workload]
-    if case.file:
-        values = [document.value for document in read_documents([str(file.parent / case.file)])]
+def _only_workload(values: list[Any], file: Path, case: Case) -> KubeObject:
     workloads = [item for value in values for item in iter_objects(value) if isinstance(item.template, dict)]
     if len(workloads) != 1:
         position = f"{file}:{case.line}: case {case.name!r}"
