@@ -148,14 +148,20 @@ def test_upgrade_without_the_pull_secret_gets_a_note(api: FakeApiServer) -> None
     assert not api.run("install", "--image", IMAGE, "--pull-secret", "login").stderr
 
 
-def test_unreadable_cluster_only_causes_a_note(api: FakeApiServer, tmp_path: Path) -> None:
+@pytest.mark.parametrize("command", [("install", "--image", IMAGE), ("uninstall",)])
+def test_unreadable_cluster_stops_the_command(api: FakeApiServer, tmp_path: Path, command: tuple[str, ...]) -> None:
     api["habitat-webhook-policy"] = 403
-    for result in (
-        api.run("install", "--image", IMAGE),
-        run("install", "--image", IMAGE, "--kubeconfig", tmp_path / "x"),
-    ):
-        assert (result.exit_code, len(parse_yaml_stream(result.stdout))) == (0, len(install()))
-        assert result.stderr.startswith("note: the cluster was not checked")
+    (tmp_path / "broken").write_text("a: [")
+    for result in (api.run(*command), *(run(*command, "--kubeconfig", tmp_path / name) for name in ("broken", "gone"))):
+        assert (result.exit_code, result.stdout) == (2, "")
+        assert "add --offline" in result.stderr
+
+
+def test_user_without_a_cluster_only_gets_a_note(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("KUBECONFIG", str(tmp_path / "none"))
+    result = run("install", "--image", IMAGE)
+    assert (result.exit_code, len(parse_yaml_stream(result.stdout))) == (0, len(install()))
+    assert result.stderr.startswith("note: the cluster was not checked")
 
 
 def test_uninstall_begins_with_the_webhooks_and_leaves_the_master_key() -> None:

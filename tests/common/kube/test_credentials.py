@@ -18,7 +18,7 @@ from testbed.installation.tls import CertificateFiles
 from testbed.servers.scripted import Request, scripted
 from tests.common.kube.conftest import SECRET, Connect, assert_api_error
 from webhook.common.kube.client import Client, ConfigError
-from webhook.common.runtime.files import replace_content
+from webhook.common.runtime.files import replacing
 
 
 def echo(request: Request) -> None:
@@ -45,6 +45,15 @@ def test_credentials_are_sent_only_by_tls(
 ) -> None:
     assert authorization_header(connect, tls, user) == authorization
     assert authorization_header(connect, None, user) is None
+
+
+def test_login_in_the_address_of_the_server_is_sent_and_never_named(tmp_path: Path, tls: CertificateFiles) -> None:
+    with scripted(echo, tls) as server:
+        cluster = {"server": server.url.replace("//", f"//me:{SECRET}%40@"), "certificate-authority": str(tls.ca)}
+        server.kubeconfig(tmp_path / "config", cluster, token="loses")
+        with closing(Client.connect(tmp_path / "config")) as client:
+            assert client.url == server.url
+            assert client.get("/version") == "Basic " + b64encode(f"me:{SECRET}@".encode()).decode()
 
 
 PLUGIN = """
@@ -113,8 +122,8 @@ def test_token_of_an_identity_provider_is_renewed_and_saved(
                 authorization_header(connect, tls, user)
             assert server.requests == [], "nothing is sent to a provider that is not verified"
             return
-        replace = Mock(wraps=replace_content)
-        monkeypatch.setattr("webhook.common.kube.auth_providers.replace_content", replace)
+        replace = Mock(wraps=replacing)
+        monkeypatch.setattr("webhook.common.manifests.output.replacing", replace)
         assert authorization_header(connect, tls, user) == f"Bearer {new}"
         replace.assert_called_once()
     [saved] = yaml.safe_load((tmp_path / "config").read_text())["users"]

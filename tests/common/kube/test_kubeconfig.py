@@ -158,6 +158,9 @@ def test_invalid_kubeconfig_is_named_and_not_quoted(tmp_path: Path, content: str
     assert refused.value.__cause__ is None
 
 
+AS_YAML = yaml.safe_dump(json.loads(kubeconfig_text()))
+
+
 @pytest.mark.parametrize(
     "content",
     [
@@ -165,6 +168,10 @@ def test_invalid_kubeconfig_is_named_and_not_quoted(tmp_path: Path, content: str
         kubeconfig_text(users=[{"name": "u"}]),
         kubeconfig_text(users=[]).replace("https", "http"),
         with_user({"exec": None, "auth-provider": None}),
+        AS_YAML + "---\n",
+        AS_YAML + "---\n[: only the first document is read\n",
+        AS_YAML.replace(": x\n", ": x\t\n"),
+        AS_YAML.replace(": c\n", ": 2024-01-02\n"),
     ],
 )
 def test_unusual_kubeconfig_is_accepted_as_by_kubectl(tmp_path: Path, content: str) -> None:

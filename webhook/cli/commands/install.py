@@ -55,7 +55,7 @@ Examples:
 \b
 Exit status:
   0  the manifests were printed
-  2  invalid usage, an invalid policy, or a conflict with the installation; nothing was printed
+  2  invalid usage, an invalid policy, an unreadable cluster, or a conflict; nothing was printed
 """
 
 
@@ -116,9 +116,9 @@ def install(
     To upgrade, run the same command with a newer version. The manifests are those of the Helm chart with its default
     values. For any other option, use the chart.
 
-    The command changes nothing in the cluster. If it can read the cluster, it refuses to print manifests that would
-    remove the current policy or that conflict with the existing installation, and it leaves out a
-    namespace that it did not create.
+    The command changes nothing in the cluster. If you have a kubeconfig, it must be able to read the cluster. It
+    refuses to print manifests that would remove the current policy or that conflict with the existing installation,
+    and it leaves out a namespace that it did not create.
     """
     if namespace in _BUILT_IN_NAMESPACES:
         raise CommandError(

@@ -36,7 +36,7 @@ Example:
 \b
 Exit status:
   0  the objects were printed
-  2  invalid usage, or the cluster has another installation; nothing was printed
+  2  invalid usage, an unreadable cluster, or another installation; nothing was printed
 """
 
 
@@ -50,7 +50,8 @@ def uninstall(namespace: str, kubeconfig: Path | None, context: str, *, offline:
     The namespace is kept, with the master key from which all ring keys are derived, so that a later installation can
     manage the rings that still run. Injected pods keep running, and the Services and keys of their rings are kept.
 
-    If the command can read the cluster, it prints nothing for an installation in another namespace, or one by Helm.
+    If you have a kubeconfig, the command must be able to read the cluster. It prints nothing for an installation in
+    another namespace, or one by Helm.
     """
     if not offline and (existing := read_existing(kubeconfig, context, namespace)):
         _check_conflicts(existing)

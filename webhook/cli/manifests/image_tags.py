@@ -6,9 +6,12 @@ from enum import Enum
 from itertools import groupby
 from pathlib import Path
 
+from webhook.cli.interruption import interruptible
 from webhook.common.manifests.compare import json_equal
 from webhook.common.manifests.documents import Document
-from webhook.common.manifests.image_tags import save_documents, with_tags
+from webhook.common.manifests.image_tags import with_tags
+from webhook.common.manifests.output import save_documents
+from webhook.common.runtime.errors import UnreadableInputError
 from webhook.inject.workloads import KubeObject, iter_objects, with_values
 from webhook.inject.workloads import Path as FieldPath
 from webhook.packages.images.follow import CannotFollowError, Follower, read_follower
@@ -103,15 +106,21 @@ def update_files(documents: Sequence[Document], comparisons: Sequence[Comparison
         for document in documents
         if document.location in new_images
     }
-    for source, group in groupby(documents, key=lambda document: document.source):
-        in_file = list(group)
-        if any(new_texts.get(document.location) for document in in_file):
-            save_documents(
-                Path(source), [(document, new_texts.get(document.location) or document.text) for document in in_file]
-            )
+    failures = {location: _EDIT_MANUALLY for location, text in new_texts.items() if text is None}
+    updated: list[str] = []
+    with interruptible(lambda: f"updated so far: {', '.join(updated) or 'no file'}"):
+        for source, group in groupby(documents, key=lambda document: document.source):
+            texts = [(document, new_texts.get(document.location) or document.text) for document in group]
+            if any(text != document.text for document, text in texts):
+                try:
+                    save_documents(Path(source), texts)
+                    updated.append(source)
+                except UnreadableInputError as error:
+                    failures |= {document.location: f"it was not updated: {error}" for document, _ in texts}
     return [
-        replace(comparison, status=ImageStatus.ERROR, message=f"{comparison.message}; {_EDIT_MANUALLY}")
-        if comparison.status is ImageStatus.OUTDATED and new_texts[comparison.workload.document.location] is None
+        replace(comparison, status=ImageStatus.ERROR, message=f"{comparison.message}; {failure}")
+        if comparison.status is ImageStatus.OUTDATED
+        and (failure := failures.get(comparison.workload.document.location))
         else comparison
         for comparison in comparisons
     ]

@@ -1,10 +1,11 @@
 """Build the `Access` for a context of a kubeconfig: its TLS settings, credentials and impersonation headers."""
 
+import re
 import ssl
 from base64 import b64encode
 from collections.abc import Callable, Sequence
 from pathlib import Path
-from urllib.parse import quote
+from urllib.parse import quote, unquote
 
 import urllib3
 from urllib3 import HTTPHeaderDict
@@ -18,6 +19,7 @@ from webhook.common.kube.kubeconfig import Entry, select_context
 from webhook.common.kube.plugins import Plugin
 from webhook.common.runtime.files import LatestContent
 
+_LOGIN = re.compile(r"(?<=://)([^/]*)@")
 _HEADER_NAME_PUNCTUATION = "!#$&'*+^`|"
 """The characters that a header name may contain, besides letters, digits and `_.-~`."""
 
@@ -43,6 +45,7 @@ def _build_access(context: Entry, cluster: Entry, user: Entry, connections: int)
         raise cluster.error("has no `server`")
     if "://" not in url:
         url = f"http{'s' if ca or not verify else ''}://{url}"
+    url, login = _without_login(url)
     server = transport.Server(url, connections, cluster.text("proxy-url"), cluster.text("tls-server-name"), verify)
     if not server.is_valid:
         raise cluster.error("has a `server` that is not a valid address; allowed: https://HOST:PORT")
@@ -53,7 +56,7 @@ def _build_access(context: Entry, cluster: Entry, user: Entry, connections: int)
         return Access(
             server,
             read_ca,
-            _user_credentials(user, cluster) if server.has_tls else Credentials,  # kubectl sends none without TLS.
+            _user_credentials(user, cluster, login) if server.has_tls else Credentials,  # None are sent without TLS.
             namespace=context.text("namespace") or serviceaccount.namespace(),
             context=context.name,
             impersonation=_impersonation_headers(user),
@@ -63,16 +66,30 @@ def _build_access(context: Entry, cluster: Entry, user: Entry, connections: int)
         raise ConfigError(f"{context.file}: {problem} ({getattr(error, 'reason', None) or error})") from None
 
 
-def _user_credentials(user: Entry, cluster: Entry) -> Callable[[], Credentials]:
+def _without_login(url: str) -> tuple[str, str]:
+    """Return a URL without `user:password@`, so that messages can name it, and the Authorization header for that."""
+    match = _LOGIN.search(url)
+    if not match:
+        return url, ""
+    name, _, password = match[1].partition(":")
+    return url[: match.start()] + url[match.end() :], _basic_authorization(unquote(name), unquote(password))
+
+
+def _basic_authorization(name: str, password: str) -> str:
+    return f"Basic {b64encode(f'{name}:{password}'.encode()).decode()}"
+
+
+def _user_credentials(user: Entry, cluster: Entry, login: str) -> Callable[[], Credentials]:
     """Return a function that returns the credentials of a user, with the precedence of client-go.
 
-    Both raise ConfigError or OSError.
+    The `login` in the server's URL wins: net/http sets it first (`send` in client.go), and client-go replaces no
+    Authorization header (`transport/round_trippers.go`). Both functions raise ConfigError or OSError.
     """
     certificate = user.reader("client-certificate")
     key = user.reader("client-key") if certificate() else bytes
     if certificate() and not key():
         raise user.error("has a `client-certificate` without a `client-key`")
-    authorization = _static_authorization(user)
+    authorization = (lambda: login) if login else _static_authorization(user)
     if not authorization:
         if user.fields.get("exec") is not None and not certificate():
             return Plugin(user, cluster)
@@ -91,8 +108,7 @@ def _static_authorization(user: Entry) -> Callable[[], str] | None:
         return lambda: f"Bearer {token}"
     name, password = user.text("username"), user.text("password")
     if name or password:
-        login = b64encode(f"{name}:{password}".encode()).decode()
-        return lambda: f"Basic {login}"
+        return lambda: _basic_authorization(name, password)
     return None
 
 

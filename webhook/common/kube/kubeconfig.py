@@ -1,20 +1,19 @@
 """Read and merge kubeconfigs by the rules of kubectl.
 
 The rules come from client-go: `tools/clientcmd/loader.go` merges files, and `tools/clientcmd/client_config.go` selects
-the context.
+the context. `tools/clientcmd/api/latest` decodes a file with the YAML serializer of apimachinery, which calls
+`yaml.YAMLToJSON`.
 """
 
-import json
 from base64 import b64decode
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-import yaml
-
 from webhook.common.kube.errors import ConfigError
+from webhook.common.manifests.documents import first_document
+from webhook.common.runtime.errors import UnreadableInputError
 from webhook.common.runtime.files import LatestContent
 
 _SECTIONS = {"clusters": "cluster", "users": "user", "contexts": "context"}
@@ -122,23 +121,12 @@ def select_context(files: Sequence[Path], context: str) -> tuple[Entry, Entry, E
     return selected, cluster, user or Entry(selected.file, "no user", {})
 
 
-def parse_document(content: bytes) -> Any:
-    """Parse JSON or YAML. Raises yaml.YAMLError."""
-    with suppress(ValueError):
-        return json.loads(content)  # PyYAML rejects JSON that is indented with tabs.
-    try:
-        return yaml.safe_load(content)
-    except ValueError:  # A value looks like a date, but is not one.
-        raise yaml.YAMLError from None
-
-
 def _read_file(file: Path) -> Mapping[str, Any]:
     try:
-        content = parse_document(file.read_bytes()) or {}
-    except yaml.YAMLError as error:
+        content = first_document(file.read_bytes(), str(file)).value or {}
+    except UnreadableInputError as error:
         # Omit the error's text, which may contain a token or a key.
-        mark = getattr(error, "problem_mark", None)
-        raise ConfigError(f"{file} is not YAML{f', line {mark.line + 1}' if mark else ''}") from None
+        raise ConfigError(f"{file} is not YAML{'' if error.line is None else f', line {error.line + 1}'}") from None
     if not isinstance(content, dict):
         raise ConfigError(f"{file} is not a kubeconfig; check it with `kubectl config view`")
     return content

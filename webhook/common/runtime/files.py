@@ -3,9 +3,14 @@
 import contextlib
 import errno
 import os
+import secrets
+import shutil
 import stat
 import tempfile
+from collections.abc import Iterator
+from functools import partial
 from pathlib import Path
+from typing import BinaryIO
 
 FileIdentity = tuple[int, int, int]
 """The inode, modification time and size of a file."""
@@ -32,35 +37,46 @@ class LatestContent:
         return self._content
 
 
-def replace_content(path: Path, content: bytes) -> None:
-    """Replace the content of an existing file, so that readers and crashes see either the old or the new content.
+@contextlib.contextmanager
+def replacing(path: Path) -> Iterator[BinaryIO]:
+    """Yield a file that replaces `path` when the block succeeds. Readers see either the old or the new content.
 
-    The file keeps its permissions and its owner, and symbolic links to it remain valid. Raises OSError.
+    The file keeps its permissions and its owner, and symbolic links to it remain valid. A pipe or a device is written
+    directly. Raises OSError.
     """
+    status = path.stat() if path.exists() else None
+    if status and not stat.S_ISREG(status.st_mode):
+        with path.open("wb") as device:
+            yield device
+        return
     target = path.resolve()
-    status = target.stat()
-    if not os.access(target, os.W_OK):  # A rename would ignore that the file is read-only.
+    if status and not os.access(target, os.W_OK):  # A rename would ignore that the file is read-only.
         raise PermissionError(errno.EACCES, os.strerror(errno.EACCES), str(path))
+    directory = Path(tempfile.gettempdir()) if status and not os.access(target.parent, os.W_OK) else target.parent
+    temporary = directory / f".habitat-webhook-{secrets.token_hex(8)}.part"
     try:
-        _rename_over(target, content, status)
-    except OSError as error:
-        if error.errno not in (errno.EBUSY, errno.EACCES, errno.EROFS):
-            raise
-        # A rename is impossible if the file is a bind mount, or if its directory is read-only.
-        target.write_bytes(content)
-
-
-def _rename_over(target: Path, content: bytes, status: os.stat_result) -> None:
-    descriptor, name = tempfile.mkstemp(dir=target.parent, prefix=f".{target.name}.")  # readable only by its owner
-    temporary = Path(name)
-    try:
-        with os.fdopen(descriptor, "wb") as file:
-            file.write(content)
+        with open(temporary, "xb", opener=partial(os.open, mode=0o600 if status else 0o666)) as file:
+            yield file
             file.flush()
-            os.fsync(descriptor)
-        with contextlib.suppress(PermissionError, AttributeError):  # chown needs root, and Windows lacks it.
-            os.chown(temporary, status.st_uid, status.st_gid)
-        temporary.chmod(stat.S_IMODE(status.st_mode))
-        temporary.replace(target)
+            os.fsync(file.fileno())
+        if status:
+            with contextlib.suppress(PermissionError, AttributeError):  # chown needs root, and Windows lacks it.
+                os.chown(temporary, status.st_uid, status.st_gid)
+            temporary.chmod(stat.S_IMODE(status.st_mode))
+        _move(temporary, target)
+    except OSError as error:
+        if error.filename in (temporary, str(temporary)):
+            error.filename = str(path)
+        raise
     finally:
-        temporary.unlink(missing_ok=True)
+        with contextlib.suppress(OSError):
+            temporary.unlink()
+
+
+def _move(source: Path, target: Path) -> None:
+    try:
+        source.replace(target)
+    except OSError as error:
+        if error.errno not in (errno.EBUSY, errno.EACCES, errno.EROFS, errno.EXDEV):
+            raise
+        shutil.copyfile(source, target)  # The file is a bind mount, or its directory is read-only.

@@ -12,9 +12,11 @@ from webhook.admission.policy.policy import Policy
 from webhook.admission.policy.reader import PolicyError
 from webhook.common.kube.client import Client
 from webhook.common.kube.errors import ApiError, ConfigError, none_on_status
+from webhook.common.kube.kubeconfig import NoContextError
 from webhook.common.kube.paths import path_to
 from webhook.common.manifests.installation import POLICY_CONFIG_MAP
 from webhook.common.objects.raw import annotations_of, mapping, sequence, string
+from webhook.common.runtime.errors import CommandError
 from webhook.common.runtime.terminal import note
 from webhook.diagnosis.cluster.connection import describe_connection_error
 from webhook.diagnosis.explain.entries import KINDS, LABEL
@@ -84,7 +86,7 @@ class ExistingInstallation:
 
 
 def read_existing(kubeconfig: Path | None, context: str, namespace: str) -> ExistingInstallation | None:
-    """Read the existing installation. If the cluster cannot be read, print a note and return None."""
+    """Read the existing installation, or return None if the user has no cluster. Raises CommandError."""
     try:
         with closing(Client.connect(kubeconfig, context=context, as_user=True)) as client:
 
@@ -101,5 +103,8 @@ def read_existing(kubeconfig: Path | None, context: str, namespace: str) -> Exis
             )
     except (ConfigError, ApiError) as error:
         reason = describe_connection_error(error) if isinstance(error, ApiError) else str(error)
-        note(f"the cluster was not checked for an existing installation: {reason}")
-        return None
+        problem = f"the cluster was not checked for an existing installation: {reason}"
+        if isinstance(error, NoContextError) and not (error.has_contexts or kubeconfig or context):
+            note(problem)
+            return None
+        raise CommandError(f"{problem}\nNothing was printed. To skip this check, add --offline.") from None

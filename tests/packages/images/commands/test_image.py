@@ -1,6 +1,7 @@
 """`habitat-webhook image` as users run it."""
 
 import os
+import signal
 import time
 
 import pytest
@@ -134,3 +135,20 @@ def test_unusable_settings_of_hab_stop_only_commands_that_need_builder(cli_toml,
     result = run("new", "core/redis", "--from", origins.folder, "--offline", "--assume-new")
     assert (result.exit_code, "core/redis" in result.stdout) == (0, True)
     assert f"{setting} in {cli_toml}" in result.stderr
+
+
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
+def test_interrupted_command_leaves_the_earlier_archive_behind_a_link(origins, tmp_path, monkeypatch, number):
+    def interrupt(_image, _name, file) -> None:
+        file.write(b"half")
+        assert signal.getsignal(number) is not signal.SIG_DFL, "the signal would end the tests"
+        signal.raise_signal(number)
+
+    monkeypatch.setattr("webhook.cli.commands.image.command.write_archive", interrupt)
+    (tmp_path / "out").mkdir()
+    (tmp_path / "out/1.tar").write_text("old")
+    (link := tmp_path / "out/latest.tar").symlink_to("1.tar")
+    result = run("image", "core/redis", "--from", origins.folder, "--output", link)
+    assert result.exit_code != 0
+    assert f"interrupted; {link} is unchanged" in result.stderr
+    assert {file.name: file.read_text() for file in link.parent.iterdir()} == {"1.tar": "old", "latest.tar": "old"}

@@ -1,8 +1,10 @@
 """`habitat-webhook outdated --write`: changes the characters of the tags, and no others."""
 
+import errno
 import json
 import re
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
@@ -140,3 +142,22 @@ def test_unreadable_file_does_not_stop_the_others(builder: FakeBuilder, tmp_path
     assert (tmp_path / "a.yaml").read_text() == f"a: [\n---\n{manifest(f'acme/web:{NEW}')}"
     assert f"Error: {tmp_path}/a.yaml:2:1: " in result.stderr
     assert f"Error: {tmp_path}/b.yaml:1:1: byte 0xFF is not UTF-8" in result.stderr
+
+
+@pytest.mark.parametrize(
+    ("failure", "report"),
+    [
+        (OSError(errno.ENOSPC, "No space"), r"a\.yaml: Deployment/web: updated"),
+        (KeyboardInterrupt, r"so far: \S+a\.yaml\n"),
+    ],
+)
+def test_command_that_stops_halfway_names_the_updated_files(
+    builder: FakeBuilder, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, failure: BaseException, report: str
+) -> None:
+    for name in ("a.yaml", "b.yaml"):
+        (tmp_path / name).write_text(manifest(f"acme/web:{OLD}"))
+    monkeypatch.setattr("os.fsync", Mock(side_effect=[None, failure]))
+    result = run_outdated(builder, tmp_path, "--write")
+    assert result.exit_code != 0
+    assert re.search(report, result.output)
+    assert [NEW in file.read_text() for file in sorted(tmp_path.iterdir())] == [True, False]

@@ -196,3 +196,21 @@ def test_helper_is_found_behind_a_broken_one_and_may_print_any_bytes(
     monkeypatch.setenv("PATH", f"{home}{os.pathsep}{os.environ['PATH']}")
     write(home / ".docker/config.json", {"credsStore": "test"})
     assert find_credential("known.example.com", "core/redis") == encode_credential("helper", "p")
+
+
+LONG_LOGIN = encode_credential("robot", "p" * 80)
+
+
+@pytest.mark.parametrize(
+    ("file", "key", "auth", "expected"),
+    [
+        (".docker/config.json", HOST, f"{LONG_LOGIN[:76]}\n{LONG_LOGIN[76:]}\n", LONG_LOGIN),
+        (".docker/config.json", f"{HOST}/team", LONG_LOGIN, LONG_LOGIN),
+        (".config/containers/auth.json", f"https://{HOST}/artifactory/api/", LONG_LOGIN, LONG_LOGIN),
+        (".config/containers/auth.json", f"{HOST}/team", LONG_LOGIN, ""),
+        (".docker/config.json", f"other.example.com/{HOST}", LONG_LOGIN, ""),
+    ],
+)
+def test_login_is_read_as_by_the_owner_of_its_file(file: str, key: str, auth: str, expected: str, home: Path) -> None:
+    write(home / file, {"auths": {key: {"auth": auth}}})
+    assert find_credential(HOST, "core/redis") == expected

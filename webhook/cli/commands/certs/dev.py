@@ -8,6 +8,7 @@ import click
 from certs.authority import CertificateError
 from certs.dev import CA_CERTIFICATE, CERTIFICATE, KEY, LEAF_DAYS, issue, load_authority, write
 from webhook.cli.group import Command
+from webhook.cli.interruption import interruptible
 from webhook.common.runtime.errors import CommandError
 
 _EPILOG = """\b
@@ -45,7 +46,8 @@ def dev(dns: tuple[str, ...], ip: tuple[str, ...], out: Path, days: int) -> None
     try:
         ca = load_authority(out)
         bundle = issue((*dns, *ip), now=datetime.now(UTC), ca=ca, days=days)
-        write(bundle, out)
+        with interruptible():
+            write(bundle, out)
     except CertificateError as error:
         raise CommandError(str(error)) from error
     except OSError as error:

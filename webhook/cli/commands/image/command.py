@@ -1,6 +1,5 @@
 """`habitat-webhook image`: build a container image from a package, without hab, Docker, or root."""
 
-import os
 import re
 import sys
 from dataclasses import fields
@@ -11,6 +10,7 @@ import click
 
 from webhook.cli.commands.image.push import PushFlags, push_image, supervisor_of_tag
 from webhook.cli.group import Command
+from webhook.cli.interruption import interruptible
 from webhook.cli.options.builder import ENVIRONMENT_HELP, checked_as, checked_by
 from webhook.cli.options.common import parsed_by
 from webhook.cli.options.packages import (
@@ -23,6 +23,7 @@ from webhook.cli.options.packages import (
 )
 from webhook.cli.output.progress import progress
 from webhook.common.objects.image_reference import ImageReference, is_registry
+from webhook.common.runtime.files import replacing
 from webhook.common.runtime.terminal import echo, note, warn
 from webhook.common.text import PROGRAM, escape_controls, list_names, pluralize, quote_value
 from webhook.inject.annotations.kinds import CHANNEL
@@ -152,7 +153,12 @@ def image(
         SizeLimit(int(max_size * 2**30), "raise --max-size if you trust it") for _ in range(2)
     )
     choice = SupervisorChoice(SUPERVISORS[supervisor], "--supervisor names it") if supervisor in SUPERVISORS else None
-    with package_errors(), temporary_layer_directory(cache_directory()) as layer_directory:
+    state = "nothing was written"
+    with (
+        interruptible(lambda: state),
+        package_errors(),
+        temporary_layer_directory(cache_directory()) as layer_directory,
+    ):
         ident, sources = PackageOptions(**values).find(pins, None if offline else download_limit)
         archive_name = _image_name_for("", repository, ident) if output else ""
         pushed_name = _image_name_for(destination, repository, ident) if destination else ""
@@ -166,8 +172,12 @@ def image(
         if pins.unused:
             note(f"--key-fingerprint had no effect for {list_names(pins.unused)}, which has no package in the image")
         if output:
+            is_stream = output == "-" or (Path(output).exists() and not Path(output).is_file())
+            state = "the archive is incomplete" if is_stream else f"{output} is unchanged"
             _write_archive(built, archive_name, output)
+            state = "the archive is complete"
         if destination:
+            state = f"{pushed_name} has either its earlier image or the new one; run the command again"
             push_image(built, pushed_name, flags, layer_directory, err=output == "-")
 
 
@@ -195,21 +205,7 @@ def _write_archive(built: Image, name: str, output: str) -> None:
     if output == "-":
         write_archive(built, name, sys.stdout.buffer)
     else:
-        _write_archive_file(built, name, Path(output))
+        with replacing(Path(output)) as file:
+            write_archive(built, name, file)
     megabytes = sum(layer.size for layer in built.layers) / 1e6
     echo(f"{name}: {pluralize(len(built.layers), 'layer')}, {megabytes:.0f} MB", err=output == "-")
-
-
-def _write_archive_file(built: Image, name: str, output: Path) -> None:
-    """Write an archive, replacing a regular file atomically. Pipes, devices, and links are written directly."""
-    can_replace = not output.is_symlink() and (output.is_file() or not output.exists())
-    is_atomic = can_replace and os.access(output.parent, os.W_OK)
-    write_path = output.with_name(f".habitat-webhook-{os.getpid()}.part") if is_atomic else output
-    try:
-        with write_path.open("wb") as file:
-            write_archive(built, name, file)
-        if is_atomic:
-            write_path.replace(output)
-    finally:
-        if is_atomic:
-            write_path.unlink(missing_ok=True)

@@ -179,7 +179,7 @@ def _entry_credential(entry: Any) -> str:
     fields = entry if isinstance(entry, dict) else {}
     if identity := fields.get("identitytoken"):
         return encode_credential(IDENTITY_TOKEN_USER, str(identity))
-    encoded = str(fields.get("auth") or "").strip()
+    encoded = "".join(str(fields.get("auth") or "").split())  # `base64` wraps lines, which Go's decoder ignores.
     if re.fullmatch(r"[A-Za-z0-9+/_=-]+", encoded, re.ASCII):
         return encoded
     user, password = fields.get("username"), fields.get("password")

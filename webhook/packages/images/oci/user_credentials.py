@@ -67,15 +67,18 @@ def _auth_files() -> Iterator[Path]:
         podman.insert(
             0, Path(runtime, "containers/auth.json") if runtime else Path(f"/run/containers/{user}/auth.json")
         )
-    docker = os.environ.get("DOCKER_CONFIG")
-    docker_file = Path(docker or Path.home() / ".docker", "config.json")
+    files = [_docker_file(), *podman] if os.environ.get("DOCKER_CONFIG") else [*podman, _docker_file()]
     # Once root has used Podman, other users cannot search /run/containers, and `Path.is_file` would raise an error.
-    yield from filter(os.path.isfile, [docker_file, *podman] if docker else [*podman, docker_file])
+    yield from filter(os.path.isfile, files)
+
+
+def _docker_file() -> Path:
+    return Path(os.environ.get("DOCKER_CONFIG") or Path.home() / ".docker", "config.json")
 
 
 def _credential_in_file(file: Path, host: str, path: str) -> str:
     try:
-        content = json.loads(read_text(file).strip() or "{}")
+        content = json.JSONDecoder().raw_decode(read_text(file).strip() or "{}")[0]  # Docker ignores the rest.
     except OSError as error:
         raise RegistryError(f"{file} cannot be read: {error.strerror}") from None
     except ValueError:
@@ -85,10 +88,28 @@ def _credential_in_file(file: Path, host: str, path: str) -> str:
         helper = helper or _section(content, "credHelpers").get(_DOCKER_HUB_SERVER)
     helper = helper or (content.get("credsStore") if isinstance(content, dict) else None)
     credential = _run_helper(str(helper), host, file) if helper else ""
-    if credential:
-        return credential
-    endpoint = AllowedRegistries({host: api_url(host)}, parse_auths(_section(content, "auths"))).find(host, path)
+    auths = _section(content, "auths")
+    return (
+        credential or _find(auths, host, path) or _find(_by_host(auths, is_docker=file == _docker_file()), host, path)
+    )
+
+
+def _find(auths: Mapping[str, Any], host: str, path: str) -> str:
+    endpoint = AllowedRegistries({host: api_url(host)}, parse_auths(auths)).find(host, path)
     return endpoint.credential if endpoint else ""
+
+
+def _by_host(auths: Mapping[str, Any], *, is_docker: bool) -> Mapping[str, Any]:
+    """Return the logins that count for a whole registry although their keys have a path.
+
+    Docker drops the path of any key (`ConvertToHostname` in docker/cli, cli/config/credentials/file_store.go). Podman
+    drops only that of a URL (`normalizeAuthFileKey` in containers/image, pkg/docker/config/config.go).
+    """
+    return {
+        key.rpartition("://")[2].partition("/")[0]: entry
+        for key, entry in auths.items()
+        if entry and (is_docker or "://" in key)
+    }
 
 
 def _section(content: Any, name: str) -> Mapping[str, Any]:
