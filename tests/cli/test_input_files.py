@@ -171,7 +171,7 @@ def test_keep_going_leaves_out_only_what_is_unreadable(tmp_path: Path) -> None:
         result = run(command, tmp_path, "--keep-going")
         assert result.exit_code == 2
         assert [value["kind"] for value in parse_yaml_stream(result.stdout)] == ["Service", "Deployment"]
-        for place in ("1.yaml:1:4: byte 0xFF", "2.yaml:7:1: ", "3.json:1:2: not JSON"):
+        for place in ("1.yaml:1:4: byte 0xFF", "2.yaml:6:4: ", "3.json:1:2: not JSON"):
             assert f"Error: {tmp_path}/{place}" in result.stderr
         assert result.stderr.endswith("Everything else was written.\n")
 
@@ -212,3 +212,11 @@ def test_policy_test_finds_its_cases_among_any_files(tmp_path: Path) -> None:
         "{name: a rollout, file: rollout.json, expect: {decision: inject, values: {service: redis}}}]}"
     )
     assert run("policy", "test", tmp_path).stdout == "ok    a rollout\n1 passed\n"
+
+
+def test_annotation_that_is_indented_too_little_is_refused() -> None:
+    pod = template()
+    pod["metadata"]["habitat.sh/group"] = "a"
+    result = inject(json.dumps(workload(pod)))
+    assert result.exit_code == 1
+    assert "spec.template.metadata[habitat.sh/group]: Kubernetes has no such field" in result.stderr

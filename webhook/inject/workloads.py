@@ -179,6 +179,23 @@ class KubeObject:
             if name.startswith(PREFIX) and not (name in workload_keys and where == "metadata.annotations")
         }
 
+    def stray_annotations(self) -> list[Problem]:
+        """Return a problem for each habitat.sh/* key that is a field, which `kubectl apply` refuses as unknown."""
+        path = self.template_path or ()
+        owners = [path[:length] for length in range(len(path) + 1)]
+        places = [*owners, *((*owner, "metadata") for owner in owners), (*path, "spec")]
+        return [
+            Problem(
+                f"{'.'.join(map(str, place))}[{name}]",
+                "Kubernetes has no such field",
+                "if it is an annotation, indent it further than the key `annotations` above it",
+            )
+            for place in (places if self.template_path is not None else ())
+            if isinstance(fields := value_at(self.value, place), dict)
+            for name in fields
+            if name.startswith(PREFIX)
+        ]
+
 
 def workload_settings(annotations: Mapping[str, Any]) -> tuple[dict[str, Any], list[Problem]]:
     """Return the valid values of a workload's own annotations, and a problem for each invalid one that is not empty."""

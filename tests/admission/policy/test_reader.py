@@ -97,7 +97,7 @@ INVALID = BY_SCHEMA | {
         one_rule("match:", "  namespaces:", "    - *-prod"),
         "7:11: the alias *-prod has no anchor before it; quote it if it is a string",
     ),
-    "no YAML": (HEADER + "rules: [\n", "4:1: "),
+    "no YAML": (HEADER + "rules: [\n", "3:8: the [ is not closed"),
     "a tab": (HEADER + "rules:\n\t- a\n", "4:1: "),
     "two documents": (HEADER + "rules: []\n---\n" + HEADER + "rules: []\n", "4:1: the file has 2 documents"),
     "empty": ("# nothing\n", "1:1: the file is empty"),

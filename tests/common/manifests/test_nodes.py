@@ -64,8 +64,8 @@ def test_merge_keys_tags_and_numbers_are_read_as_by_kubernetes(text: str) -> Non
 
 
 REFUSED = {
-    "a: 1\n b: 2\n": r"test:2:3: mapping values are not allowed",
-    "a: [1\nb: 2\n": r"test:2:2: .*expected ',' or ']'",
+    "a: 1\n b: 2\n": r"test:2:2: the line is indented too much",
+    "a: [1\nb: 2\n": r"test:1:4: the \[ is not closed",
     "a:\n\tb: 1\n": r"test:2:1: .*; use spaces for the indentation, not tabs",
     "a: {{ .Values.a }}: b\n": r"test:1:\d+: .*; this looks like a Helm .*; render it first with `helm template`$",
     "{{ .Values.a }}: b\n": r"test:1:1: a mapping cannot be a key; .*render it first",

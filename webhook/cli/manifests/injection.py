@@ -46,10 +46,8 @@ def inject_workload(
     )
     # A template that is not injected is checked only for malformed metadata, which can hide its annotations.
     will_inject = decide(workload.template, context) is None
-    problems = (
-        type_problems(workload.template, template_field(workload)) if will_inject else metadata_type_problems(workload)
-    )
-    if problems:
+    in_template = type_problems(workload.template, template_field(workload)) if will_inject else []
+    if problems := list(dict.fromkeys((*in_template, *metadata_type_problems(workload)))):
         malformed = ReviewedWorkload(workload, context, Outcome(Reason.INVALID, []))
         return _invalid(workload, tuple(map(str, problems)), warnings_at_apply(malformed, ()))
     reviewed = ReviewedWorkload(workload, context, inject(workload.template_with_subdomain, context))

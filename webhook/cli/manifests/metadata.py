@@ -43,7 +43,7 @@ def validate_namespace(namespace: KubeObject) -> KubeObject:
 
 
 def metadata_type_problems(workload: KubeObject) -> list[Problem]:
-    """Return a problem for each `metadata`, `labels`, or `annotations` field that is not an object.
+    """Return a problem for each `metadata`, `labels`, or `annotations` field that is not an object, or is stray.
 
     The workload and its pod template are both checked. The engine would silently treat such a field as empty.
     """
@@ -53,4 +53,4 @@ def metadata_type_problems(workload: KubeObject) -> list[Problem]:
     paths = [(*owner, "metadata", *field) for owner in owners for field in ((), ("labels",), ("annotations",))]
     values = {".".join(map(str, path)): value_at(workload.value, path) for path in paths}
     problems = (type_problem(value, dict, field) for field, value in values.items() if value is not None)
-    return [problem for problem in problems if problem]
+    return [*filter(None, problems), *workload.stray_annotations()]

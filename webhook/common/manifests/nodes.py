@@ -12,6 +12,8 @@ from typing import Any, Literal
 
 import yaml
 
+from webhook.common.manifests.events import PARSER, mask_colons
+from webhook.common.manifests.repairs import find_repair
 from webhook.common.manifests.scalars import Scalar, json_number, key_text, resolve_plain
 from webhook.common.manifests.syntax_hints import yaml_hint
 from webhook.common.runtime.errors import UnreadableInputError
@@ -26,11 +28,6 @@ _NODE_SIZE = 10
 """The number of characters that each node counts as, in addition to its text."""
 
 _MAX_QUOTED_KEY_LENGTH = 60
-
-# Use libyaml if PyYAML was built with it. It produces the same events much faster.
-_PARSER = getattr(yaml, "CLoader", yaml.Loader)
-_FLOW_COLON = re.compile(r":(?<=[^\s\"'\[\]{},]:)(?=[,?\[\]{}])")
-"""A colon inside an unquoted value, before a comma, brace or bracket."""
 
 _TOO_DEEP, _TOO_DEEP_ADVICE = f"nested more than {MAX_DEPTH} levels deep", "check whether the file is a manifest"
 _UNPRINTABLE = re.compile("[^\t\n\r\x20-\x7e\x85\xa0-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
@@ -136,19 +133,10 @@ def _syntax_error(error: Exception, text: str, source: str, first_line: int) -> 
     line, column = (mark.line, mark.column) if mark else (0, 0)
     if problem == "exceeded maximum nesting depth":  # libyaml scans ahead, so its higher limit can be reached first.
         return UnreadableInputError(source, _TOO_DEEP, line=first_line + line, column=column, advice=_TOO_DEEP_ADVICE)
-    return UnreadableInputError(source, problem, line=first_line + line, column=column, advice=yaml_hint(text, line))
-
-
-def _mask_colons(text: str) -> tuple[str, str]:
-    """Replace the colons that libyaml refuses, as in [fd00::], with a character that is not in the text.
-
-    kubectl's parser accepts a colon inside an unquoted value before a comma, brace or bracket. Return the new text and
-    the character, which is "" if nothing was replaced.
-    """
-    if not _FLOW_COLON.search(text):
-        return text, ""
-    unused = next(character for character in map(chr, range(0xE000, 0xF900)) if character not in text)
-    return _FLOW_COLON.sub(unused, text), unused
+    advice = yaml_hint(text, line)
+    if not advice and (repair := find_repair(text, line)):
+        line, column, _, problem, advice = repair
+    return UnreadableInputError(source, problem, line=first_line + line, column=column, advice=advice)
 
 
 class _Composer:
@@ -159,8 +147,8 @@ class _Composer:
 
     def __init__(self, text: str, source: str, first_line: int, max_nodes: int | None, budget: AliasBudget) -> None:
         # kubectl adds a missing last line break, too (kubernetes/apimachinery, pkg/util/yaml/decoder.go, LineReader)
-        self._text, self._colon_mask = _mask_colons(text if text.endswith("\n") else text + "\n")
-        self._next_event: Callable[[], Any] = _PARSER(self._text).get_event
+        self._text, self._colon_mask = mask_colons(text if text.endswith("\n") else text + "\n")
+        self._next_event: Callable[[], Any] = PARSER(self._text).get_event
         self._source = source
         self._first_line = first_line
         self._nodes_left = max_nodes

@@ -4,6 +4,7 @@ The API server only sends pods that it has decoded, so the webhook checks types 
 can contain `value: 6379` or `value: yes` where Kubernetes expects a string, so the command line checks them first.
 """
 
+import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from itertools import islice
@@ -49,6 +50,7 @@ _ACTUAL_TYPE_NAMES: Mapping[type[Any], str] = {
     float: "a number",
     type(None): "null",
 }
+_NO_SPACE, _ADD_SPACE = re.compile(r"[\w./-]+:\S"), "add a space after the colon"
 _STRING_MAP = MapOf(str)
 _SECURITY_CONTEXT = ObjectOf({"runAsUser": int, "runAsGroup": int, "fsGroup": int, "readOnlyRootFilesystem": bool})
 _ENV = ObjectOf(
@@ -117,7 +119,10 @@ def _find_problems(value: Any, shape: Any, path: str) -> Iterator[Problem]:
             yield from _find_problems(item, shape.items, f"{path}[{_item_label(item, index)}]")
     elif isinstance(shape, MapOf):
         for key, item in value.items():
-            yield from _find_problems(item, shape.values, f"{path}[{key}]")
+            if item is None and _NO_SPACE.match(key):
+                yield Problem(f"{path}[{key}]", "the key has no value", _ADD_SPACE)
+            else:
+                yield from _find_problems(item, shape.values, f"{path}[{key}]")
     elif isinstance(shape, ObjectOf):
         for name in sorted(shape.required - {key for key, item in value.items() if item not in (None, "")}):
             yield Problem(
@@ -142,6 +147,8 @@ def _describe_value(value: Any) -> str:
 
 def _advice(value: Any, expected: type[Any]) -> str:
     advice = f"Kubernetes expects {_EXPECTED_TYPE_NAMES[expected]} here"
+    if expected is dict and isinstance(value, str) and _NO_SPACE.match(value):
+        return f"{advice}: {_ADD_SPACE}"
     if expected is str and isinstance(value, bool):
         return f"{advice}: put it in quotes (YAML reads yes, no, on and off as true and false otherwise)"
     if expected is str and isinstance(value, int | float):

@@ -151,6 +151,21 @@ def test_half_typed_yaml_keeps_the_last_result(page: Playground) -> None:
     page.editor.send_keys("}")
     page.until(lambda: "workload.yaml:" in page.text("said"))
     assert page.text("result") == before
+    assert not any(page[name].is_enabled() for name in ("copy", "download"))
+
+
+def test_edit_survives_a_reload_although_the_server_did_not_respond(page: Playground) -> None:
+    page.driver.execute_script("window.fetch = () => new Promise(() => {})")
+    before = page.driver.current_url
+    page.write("# mine")
+    page.until(lambda: page.driver.current_url != before)
+    page.driver.refresh()
+    page.until(lambda: "# mine" in page.text("result"))
+
+
+def test_link_ends_before_the_punctuation_of_its_sentence(page: Playground) -> None:
+    script = "import('/static/elements.js').then(({ linked }) => arguments[1](linked(arguments[0])[1].href))"
+    assert page.driver.execute_async_script(script, "See https://a.test/b.md#c. Then") == "https://a.test/b.md#c"
 
 
 def test_policy_applies_to_the_workload(page: Playground) -> None:
@@ -159,6 +174,8 @@ def test_policy_applies_to_the_workload(page: Playground) -> None:
     page.injected("--json-logging").click()
     assert "Set by policy rule same-everywhere." in page.text("why")
     assert "The policy is valid, and it allows the workload." in page.text("said")
+    page.write(policy("name: others, match: {namespaces: [other]}, deny: {service: [redis]}"))
+    page.until(lambda: "none of its rules matches" in page.text("said"))
     page.write(policy("name: no-redis, deny: {service: [redis]}"))
     page.until(lambda: "The workload is refused" in page.text("said"))
     page.editor.send_keys("rules: 3")

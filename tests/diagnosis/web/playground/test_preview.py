@@ -15,6 +15,7 @@ from tests.admission.workloads import CASES as APPLIED
 from tests.golden.cases import GOLDEN
 from tests.support.work import steps
 from webhook.common.manifests.substitution import MARKER
+from webhook.diagnosis.web.playground.causes import UNEXPLAINED
 from webhook.diagnosis.web.playground.preview import Preview, PreviewRequest, preview
 from webhook.diagnosis.web.playground.server import WebhookClient
 
@@ -73,6 +74,7 @@ def test_preview_equals_inject_and_explains_every_new_line(show: Show, folder: P
     lines = (result.text or "").splitlines()
     new = {number for number, line in enumerate(lines, 1) if re.search(r"--\w|HAB_|hab-|habitat-peers|Probe:", line)}
     assert {number for number in new if lines[number - 1] not in text.splitlines()} <= explained
+    assert UNEXPLAINED.title not in causes(result)
     for page in {piece.cause.page for piece in result.pieces}:
         name, _, anchor = page.partition("#")
         assert not anchor or anchor in anchors(name), page
@@ -93,7 +95,9 @@ MISTAKES = {
     "second document": (f"{DEPLOYMENT}---\n{WRONG}", 25, 9, '"cluster"'),
     "item without a name": (DEPLOYMENT + "          env:\n          - {name: A}\n          - {value: a}\n", 17, 13, ""),
     "namespace": (NAMESPACE + "  annotations:\n    default.habitat.sh/http-port: 9000\n", 6, 5, "9000 is a number"),
-    "syntax": ("kind: Pod\nspec: {\n", 3, 1, ""),
+    "syntax": ("kind: Pod\nspec: {\n", 2, 7, "the { is not closed"),
+    "indentation": (DEPLOYMENT.replace("  habitat.sh/license", "habitat.sh/license"), 10, 7, "Kubernetes has no such"),
+    "space": (DEPLOYMENT.replace("  name: redis\nspec", "  name:redis\nspec"), 4, 3, '"name:redis" is a string'),
 }
 
 
@@ -106,6 +110,16 @@ def test_preview_marks_a_mistake_where_it_is(show: Show, what: str) -> None:
     assert mark.text.startswith(message)
     assert bool(result.pieces) is (what == "second document")
     assert result.pieces or result.text == (None if what == "syntax" else text)
+
+
+def test_duplicate_key_is_marked(show: Show) -> None:
+    [mark] = show(DEPLOYMENT.replace("license: accept-no-persist", "service: db")).marks[:1]
+    assert (mark.line, mark.level, mark.text.partition(",")[0]) == (10, "warning", "duplicate key 'habitat.sh/service'")
+
+
+def test_missing_annotation_is_named(show: Show) -> None:
+    [mark] = show(DEPLOYMENT, policy("name: a, require: [group]")).marks
+    assert (mark.line, mark.text.partition(":")[0]) == (8, "habitat.sh/group")
 
 
 def test_json_documents_need_no_separator(show: Show) -> None:
@@ -154,6 +168,24 @@ def test_annotation_that_caused_a_line_is_found(show: Show) -> None:
     result = show(DEPLOYMENT)
     assert {piece.said for piece in result.pieces if piece.cause.option == "license"} == {10}
     assert "The pod's security context" not in causes(result)
+
+
+@pytest.mark.parametrize(
+    ("annotations", "line", "title"),
+    [
+        ("bind: db:service/db", "name: HABITAT_POD_UID", "habitat.sh/bind"),
+        ("files-secret: files", "name: habitat-image-files", "Copy of the image's files"),
+        ("data-claim: data", "fsGroup: 42", "Group of the volumes"),
+        ("topology: leader, leader-fenced-after: '30'", "leader-fenced-after: ", "habitat.sh/leader-fenced-after"),
+        ("topology: leader, data-claim: data, wait-for-ring: 'false'", "name: HAB_LAUNCH_BINARY", "Restarts of"),
+    ],
+)
+def test_line_has_its_own_cause(show: Show, annotations: str, line: str, title: str) -> None:
+    added = "".join(f"        habitat.sh/{annotation}\n" for annotation in annotations.split(", "))
+    result = show(DEPLOYMENT.replace("    spec:\n", f"{added}    spec:\n"))
+    lines = (result.text or "").splitlines()
+    pieces = (piece for piece in result.pieces if any(line in text for text in lines[piece.first - 1 : piece.last]))
+    assert next(pieces).cause.title.startswith(title)
 
 
 MERGED = """\

@@ -7,15 +7,18 @@ from webhook.common.names.keys import EVICTABLE_VOLUMES, INJECTED, LAUNCH_SCRIPT
 from webhook.common.objects.volumes import data_folder
 from webhook.diagnosis.explain.explanation import effective_settings
 from webhook.diagnosis.web.playground.added import Added
-from webhook.inject import fs_group
+from webhook.inject import fs_group, image_files
+from webhook.inject.annotations.binds import BINDS_VARIABLE, UID_VARIABLE
 from webhook.inject.annotations.config_from_env import LAUNCHER_VARIABLE
 from webhook.inject.annotations.consistency import config_variable
 from webhook.inject.annotations.context import ARGS, BUILT_IN, ENV, POD
 from webhook.inject.annotations.options import BY_NAME, FLAG_OPTIONS, LISTEN_OPTIONS, REGISTRY
 from webhook.inject.annotations.spec import SupervisorSpec
 from webhook.inject.files import CONFIG_COPY_VOLUME, CONFIG_VOLUME, COPIER, FILES_VOLUME
+from webhook.inject.filesystem import WRITABLE_PATHS
 from webhook.inject.launch_script import SCRIPT_VOLUME
-from webhook.inject.membership import DISCOVERY_LABEL, JOINS_LABEL, PEERS_VOLUME
+from webhook.inject.membership import INJECTED_LABELS, JOINS_LABEL, PEERS_VOLUME
+from webhook.inject.pod_data import Declaration
 
 ANNOTATED = "Set by an annotation of the pod template."
 _SOURCES = {
@@ -50,14 +53,12 @@ _OPTIONS: Mapping[str, tuple[str, ...]] = {
     CONFIG_COPY_VOLUME: ("config-update",),
     COPIER: ("files-secret", "config-update"),
     FILES_VOLUME: ("files-secret",),
-    **dict.fromkeys((LAUNCHER_VARIABLE, LAUNCH_SCRIPT, SCRIPT_VOLUME), ("config-from-env", "wait-for-ring")),
+    **dict.fromkeys((BINDS_VARIABLE, UID_VARIABLE), ("bind",)),
     "dnsConfig": ("resolve-members",),
     "searches": ("resolve-members",),
     "habitat-data": ("data-claim",),
-    **dict.fromkeys((fs_group.CONTAINER, "supplementalGroups"), ("data-claim", "data-volume")),
+    **{label: (label.removeprefix(PREFIX),) for label in INJECTED_LABELS},
     JOINS_LABEL: ("ring",),
-    DISCOVERY_LABEL: ("discovery",),
-    **{PREFIX + name: (name,) for name in ("service", "group", "topology", "ring")},
 }
 """The options that can cause each injected value."""
 
@@ -103,10 +104,29 @@ _WRITABLE = InjectionCause(
 )
 _RESTARTS = InjectionCause(
     "Restarts of the container",
-    "Needed in a leader group, or with a volume at /hab/sup.",
+    "Needed in a leader group with data.",
     "A script lets a restarted container join its ring as a new member, so that it does not lead without the data.",
     "container-restarts.md",
 )
+_LAUNCH = InjectionCause(
+    "Launch script",
+    "Needed by the pod's volumes, by its own preStop hook, or by a native sidecar.",
+    "A script runs before the Supervisor. It prepares the volumes for each start, or gives the service time to stop.",
+    "what-is-injected.md",
+)
+_IMAGE_FILES = InjectionCause(
+    "Copy of the image's files",
+    "Needed by the injected emptyDir volumes.",
+    "These volumes would hide files of the image, so an init container copies those files into them.",
+    "what-is-injected.md#volumes",
+)
+_GROUP = InjectionCause(
+    "Group of the volumes",
+    "Needed by a data volume, or by a pod that runs with a group other than 0.",
+    "The service can then write to its volumes.",
+    "what-is-injected.md#users-and-security-contexts",
+)
+UNEXPLAINED = InjectionCause("Added by the webhook", "", "", "what-is-injected.md")
 _EVICTABLE = InjectionCause(
     "Scratch volumes",
     "Needed by the injected emptyDir volumes.",
@@ -127,7 +147,7 @@ _STARTUP = InjectionCause(
 )
 _PRE_STOP = InjectionCause(
     "Graceful shutdown",
-    "The default. habitat.sh/pre-stop-sleep and a grace period above 30 seconds change it.",
+    "The default. habitat.sh/pre-stop-sleep changes it.",
     "The service keeps running for a moment after the pod is deleted, until no new request reaches it.",
     "stopping.md",
 )
@@ -135,7 +155,6 @@ _DEFAULTS = {
     "startupProbe": _STARTUP,
     "lifecycle": _PRE_STOP,
     "preStop": _PRE_STOP,
-    **dict.fromkeys((LAUNCHER_VARIABLE, LAUNCH_SCRIPT, SCRIPT_VOLUME), _RESTARTS),
 }
 """The causes of values whose option is not set."""
 
@@ -146,7 +165,13 @@ _OTHERS = {
     "HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS": _START,
     INJECTED: _RECORD,
     EVICTABLE_VOLUMES: _EVICTABLE,
+    image_files.CONTAINER: _IMAGE_FILES,
+    **dict.fromkeys((*WRITABLE_PATHS, "habitat-sup-default", "habitat-service", "HOME"), _WRITABLE),
+    **dict.fromkeys(
+        (fs_group.CONTAINER, "securityContext", "fsGroup", "fsGroupChangePolicy", "supplementalGroups"), _GROUP
+    ),
 }
+_LAUNCH_PARTS = (LAUNCHER_VARIABLE, LAUNCH_SCRIPT, SCRIPT_VOLUME)
 
 
 class Causes:
@@ -167,13 +192,17 @@ class Causes:
         option = next((option for option in self._candidate_options(added, name) if option in self._settings), None)
         if option is not None:
             return self._cause_of_setting(option)
-        return _HIDDEN if name in self._spec.masked_variables else _DEFAULTS.get(name, _WRITABLE)
+        if name in _LAUNCH_PARTS:
+            return _RESTARTS if Declaration.of(self._spec.options).is_replicated else _LAUNCH
+        return _HIDDEN if name in self._spec.masked_variables else _DEFAULTS.get(name, UNEXPLAINED)
 
     def _candidate_options(self, added: Added, name: str) -> tuple[str, ...]:
         if added.place == "args" and not name.startswith("-"):
             return ("package",)
         if name == "--peer" and self._spec.options.discovery == "dns":
             return ("discovery",)
+        if name in _LAUNCH_PARTS:
+            return ("config-from-env", "wait-for-ring") if self._spec.waits_for_ring else ("config-from-env",)
         if name == config_variable(self._spec.service):
             return ("config-from-env", "config")
         if isinstance(added.value, dict) and added.value.get("mountPath") == data_folder(self._spec.service):

@@ -13,7 +13,7 @@ _STEP = re.compile(r"\[([^\]]*)\]|([^.\[\]]+)")
 _WORD = re.compile(r"[\w./-]*\w")
 
 
-def field_steps(field: str) -> list[str]:
+def _field_steps(field: str) -> list[str]:
     """Return the steps of a field path in a message."""
     return [inside or plain for inside, plain in _STEP.findall(field)]
 
@@ -27,6 +27,16 @@ def locate(root: Node, path: Sequence[str | int]) -> tuple[Node, Node]:
             break
         mark, value = match
     return mark, value.target or value
+
+
+def locate_problem(workload: Node, field: str, text: str) -> tuple[Node, str]:
+    """Return the place of a problem with a field, and its text. If the field does not exist, the text names it."""
+    steps = _field_steps(field)
+    mark, value = locate(workload, steps)
+    if steps and locate(workload, steps[:-1])[0] is mark:
+        return mark, f"{steps[-1]}: {text}"
+    is_below = value.kind == "scalar" and value.value is not None and value.line > mark.line
+    return value if is_below else mark, text
 
 
 def locate_warning(workload: Node, template: Sequence[str | int], text: str) -> Node:

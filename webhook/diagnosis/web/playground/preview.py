@@ -18,7 +18,7 @@ from webhook.common.names.keys import DEFAULT_PREFIX, PREFIX
 from webhook.common.runtime.errors import UnreadableInputError
 from webhook.diagnosis.web.playground.added import AddedLines
 from webhook.diagnosis.web.playground.causes import ANNOTATED, Causes, InjectionCause
-from webhook.diagnosis.web.playground.places import field_steps, locate, locate_warning
+from webhook.diagnosis.web.playground.places import locate, locate_problem, locate_warning
 from webhook.diagnosis.web.playground.review import (
     ReviewResult,
     SendReview,
@@ -67,6 +67,8 @@ class Mark:
     column: int
     level: str
     text: str
+    from_parser: bool = False
+    """Whether the message is about the text itself, so that kubectl does not print it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,6 +96,8 @@ class Preview:
     pods: list[str] = field(default_factory=list)
     """A summary for each workload."""
     pieces: list[Piece] = field(default_factory=list)
+    rules: list[str] = field(default_factory=list)
+    """The names of the policy's rules that match a workload."""
     reviews: int = 0
     seconds: float = 0.0
     """The duration of all reviews."""
@@ -105,13 +109,14 @@ def preview(request: PreviewRequest, send: SendReview) -> Preview:
     """Review every workload in a manifest, and the pods that it creates."""
     result = Preview()
     policy = _read_policy(request.policy, result)
+    duplicates: list[UnreadableInputError] = []
     try:
         parts = read_stream(_NEXT_JSON.sub(r"\1--- ", request.manifest), MANIFEST)
-        values = [value_of(part.root, MANIFEST, []) if part.root else None for part in parts]
+        values = [value_of(part.root, MANIFEST, duplicates) if part.root else None for part in parts]
     except UnreadableInputError as error:
-        text = f"{error.problem}; {error.advice}" if error.advice else error.problem
-        result.marks.append(Mark(MANIFEST, (error.line or 0) + 1, (error.column or 0) + 1, "error", text))
+        result.marks.append(_parser_mark(error, "error"))
         return result
+    result.marks += dict.fromkeys(_parser_mark(duplicate, "warning") for duplicate in duplicates)
     objects = [item for value in values for item in iter_objects(value)]
     namespaces = {item.name: Namespace.from_object(item.value) for item in objects if _is_namespace(item)}
     names = {item.namespace or request.default_namespace for item in objects if item.template_path is not None}
@@ -124,6 +129,11 @@ def preview(request: PreviewRequest, send: SendReview) -> Preview:
             part.text if part.root is None or value is None else reviewer.review_document(part, part.root, value)
         )
     return result
+
+
+def _parser_mark(error: UnreadableInputError, level: str) -> Mark:
+    text = f"{error.problem}; {error.advice}" if error.advice else error.problem
+    return Mark(MANIFEST, (error.line or 0) + 1, (error.column or 0) + 1, level, text, from_parser=True)
 
 
 def _is_namespace(item: KubeObject) -> bool:
@@ -181,9 +191,10 @@ class _Reviewer:
 
     def _review_workload(self, item: KubeObject, node: Node) -> dict[str, Any] | None:
         """Return the injected template, or None if there is no injection."""
-        result = self._result
+        result, environment = self._result, self._environments[item.namespace or self._default_namespace]
+        result.rules = list(dict.fromkeys((*result.rules, *environment.matching_rules(item.pod))))
         try:
-            reviewed = review_workload(item, self._environments[item.namespace or self._default_namespace], self._send)
+            reviewed = review_workload(item, environment, self._send)
         except ReviewFailedError as error:
             result.said.append(f"Error from server: {error}")
             self._mark(node, "error", str(error))
@@ -194,7 +205,8 @@ class _Reviewer:
     def _add_result(self, reviewed: ReviewResult, item: KubeObject, node: Node) -> None:
         result = self._result
         for where, text in reviewed.problems:
-            self._mark(locate(node, field_steps(where))[0], "error", text)
+            place, message = locate_problem(node, where, text)
+            self._mark(place, "error", message)
         for text in reviewed.warnings:
             self._mark(locate_warning(node, item.template_path or (), text), "warning", text)
         result.said += reviewed.kubectl_lines

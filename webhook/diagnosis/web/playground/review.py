@@ -41,11 +41,12 @@ class ReviewResult:
 
 
 def check_field_types(workload: KubeObject) -> ReviewResult | None:
-    """Return the API server's refusal of an object whose fields have wrong types, or None. No webhook sees it."""
+    """Return the API server's refusal of an object with wrong or unknown fields, or None. No webhook sees it."""
     parts: dict[Path, Any] = {(): {"metadata": workload.value.get("metadata")}}
     if workload.template_path is not None:
         parts[workload.template_path] = workload.template
     problems = [problem for path, part in parts.items() for problem in type_problems(part, ".".join(map(str, path)))]
+    problems += workload.stray_annotations()
     if not problems:
         return None
     status = denial_status(workload.kind, workload.name, "", [(p.field, f"{p.what}; {p.allowed}") for p in problems])

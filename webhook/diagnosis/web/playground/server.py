@@ -57,6 +57,11 @@ class ReviewEnvironment:
             self.namespace.name, self.namespace, pod, claims
         )
 
+    def matching_rules(self, pod: Pod) -> list[str]:
+        """Return the names of the policy's rules that match a pod."""
+        verdicts = self.policy.verdicts(pod, self.namespace.name, self.namespace.labels) if self.policy else ()
+        return [rule.name for rule, mismatch in verdicts if not mismatch]
+
 
 @dataclass(frozen=True, slots=True)
 class TimedResponse:

@@ -17,12 +17,13 @@ const editors = {
 const examples = { workload: start.workloads, policy: start.policies };
 const result = new Result(byId("result"), explain);
 let tab = "workload";
-let preview = { text: "", marks: [], said: [], pods: [], pieces: [] };
+let preview = { text: "", marks: [], said: [], pods: [], pieces: [], rules: [] };
 let output;
 let previewListener;
 let untouched = false;
 let requesting = false;
 let outdated = false;
+let saves = 0;
 
 function state() {
   const chosen = [...byId("defaults-list").querySelectorAll("li")].filter((row) => row.querySelector(":checked"));
@@ -53,9 +54,21 @@ async function restoreAddress() {
   }
 }
 
+// The address holds the text, so that a reload keeps it, even while the server does not respond.
+async function saveAddress() {
+  const save = ++saves;
+  const fragment = await pack(state());
+  try {
+    if (save === saves) history.replaceState(null, "", "#" + fragment);
+  } catch {
+    setTimeout(() => save === saves && saveAddress(), 1000); // Safari and Firefox refuse too many changes within seconds.
+  }
+}
+
 // Previews are requested one at a time, and the latest text is always requested last.
 
 async function changed() {
+  saveAddress();
   outdated = true;
   if (requesting) return;
   requesting = true;
@@ -77,13 +90,13 @@ async function requestPreview(request) {
   } catch (error) {
     setPanel("said", element("span", "error", `The playground did not respond: ${error.message}`));
     byId("result").classList.add("stale");
-    return;
+    offerResult(false);
   }
-  try {
-    history.replaceState(null, "", "#" + (await pack(request)));
-  } catch {
-    // Safari and Firefox refuse too many changes within seconds; a later one succeeds.
-  }
+}
+
+// An earlier result stays visible while the user types, but it must not be taken for that of the current text.
+function offerResult(isCurrent) {
+  for (const id of ["copy", "download"]) byId(id).disabled = !isCurrent;
 }
 
 function showPreview(body) {
@@ -99,7 +112,8 @@ function showPreview(body) {
   const reviews = body.reviews === 1 ? "1 review" : `${body.reviews} reviews`;
   byId("time").textContent = body.reviews ? `${reviews} in ${(body.seconds * 1000).toFixed(1)} ms` : "";
   output = undefined;
-  preview = { ...body, text: body.text ?? preview.text };
+  preview = body;
+  offerResult(body.text !== null);
   if (body.text !== null) result.show(body.text, body.pieces);
   showMessages();
   previewListener?.(preview);
@@ -114,13 +128,14 @@ function setPanel(id, ...parts) {
 // Fills the panel below the editor.
 function showMessages() {
   const marks = preview.marks.filter((mark) => mark.source === tab);
-  const places = marks.map((mark) => element("span", mark.level, `${tab}.yaml:${mark.line}:${mark.column}: ${mark.text}\n`));
+  const place = (mark) => element("span", mark.level, `${tab}.yaml:${mark.line}:${mark.column}: ${mark.text}\n`);
+  const places = marks.map(place);
   if (output?.bothTabs || (output && tab === "workload")) {
     setPanel("said", element("span", "command", output.heading + "\n"), ...output.lines.map(kubectlLine));
   } else if (tab === "policy") {
     setPanel("said", ...places, ...(marks.some(isError) ? [] : policyVerdict()));
   } else {
-    const lines = preview.said.length ? preview.said.map(kubectlLine) : places;
+    const lines = preview.said.length ? [...marks.filter((mark) => mark.from_parser).map(place), ...preview.said.map(kubectlLine)] : places;
     setPanel("said", element("span", "command", lines.length ? "$ kubectl apply -f workload.yaml\n" : "Write a workload, or select an example."), ...lines);
   }
 }
@@ -134,8 +149,11 @@ function policyVerdict() {
   if (!editors.policy.text.trim()) return ["There is no policy. Select an example, or write one."];
   const problems = preview.marks.filter((mark) => mark.source === "workload");
   const lines = problems.map((mark) => element("span", mark.level, `workload.yaml:${mark.line}: ${mark.text}\n`));
+  if (preview.text === null) return ["The policy is valid. The workload cannot be read:\n", ...lines];
   if (problems.some(isError)) return ["The policy is valid. The workload is refused:\n", ...lines];
-  return [preview.pods.length ? "The policy is valid, and it allows the workload.\n" : "The policy is valid.\n", ...lines];
+  if (!preview.pods.length) return ["The policy is valid.\n", ...lines];
+  if (!preview.rules.length) return ["The policy is valid, but none of its rules matches the workload.\n", ...lines];
+  return [`The policy is valid, and it allows the workload. Matching rules: ${preview.rules.join(", ")}.\n`, ...lines];
 }
 
 function explain(piece) {

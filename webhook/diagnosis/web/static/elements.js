@@ -16,9 +16,9 @@ export function link(address, text) {
   return Object.assign(element("a", "", text), { href: address, target: "_blank", rel: "noreferrer" });
 }
 
-// Returns the nodes of a text in which URLs are links.
+// Returns the nodes of a text in which URLs are links. Punctuation after a URL belongs to the sentence.
 export function linked(text) {
-  return text.split(/(https:\/\/[^\s)]+)/).map((part, index) => (index % 2 ? link(part, part) : part));
+  return text.split(/(https:\/\/[^\s)]*[^\s).,;:!?])/).map((part, index) => (index % 2 ? link(part, part) : part));
 }
 
 // Removes the address of the documentation from a message, where there is no room for it.
