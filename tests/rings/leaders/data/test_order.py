@@ -114,6 +114,23 @@ def test_synchronous_group_continues_with_a_warning_if_its_last_write_may_be_gon
     assert leader_of(decide(replace(observed, now=observed.now + 2), first.state)) == 3
 
 
+@pytest.mark.parametrize(
+    ("members", "code"),
+    [
+        ((ended(1), at(3, 6), at(4, 5)), "DataNotVerified"),
+        ((ended(1), member(3, HELD), at(4, 5)), "DataNotVerified"),
+        ((ended(1), at(3, 5), at(4, 5)), "DataLost"),
+        ((ended(1), at(3, 6)), "DataLost"),
+        ((ended(1), ended(2), at(3, 6), at(4, 6)), "DataLost"),
+        ((at(3, 6), at(4, 6)), "DataLost"),
+    ],
+    ids=["rollout", "no position", "both are behind", "one is left", "two crashes", "the leader is deleted"],
+)
+def test_crash_of_a_synchronous_leader_just_after_a_follower_was_replaced_is_no_known_loss(members, code) -> None:
+    decision = decide(group(*members), state(1, 2, 3, 4, synchronous=True, min_position=6))
+    assert [notice.kind.code for notice in decision.notices] == [code]
+
+
 def test_suitability_hooks_run_only_in_members_that_have_the_data() -> None:
     members = ended(1), member(2, HELD, **HOOK), member(3, HELD, **HOOK), new(4, HELD, **HOOK)
     opened = decide(group(*members), replace(state(), term=Term(20)))

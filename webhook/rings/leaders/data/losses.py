@@ -157,9 +157,8 @@ def with_next_best_copies(group: Group, record: Record) -> Record:
     others = _distrusting(record, [copy for copy in record.in_sync if group.may_return(copy)]).behind
     behind = tuple(copy for copy in others if copy not in newest and group.holder(copy) not in holders)
     after = _after_loss(group, record, in_sync, behind)
-    if any(_may_have_every_write(group, record, member) for member in unrecorded):
-        return replace(after, data_lost_at=record.data_lost_at, unverified_at=after.data_lost_at)
-    return after
+    is_open = any(_may_have_every_write(group, record, member) for member in unrecorded)
+    return _as_unverified(record, after) if is_open else after
 
 
 def _may_have_every_write(group: Group, record: Record, member: Member) -> bool:
@@ -183,7 +182,21 @@ def without_last_writes(group: Group, record: Record) -> Record:
     gone = [copy for copy in record.in_sync if not is_intact(group, copy)]
     if not replication.of(record).had_last_write(record, gone):
         return record
-    return _after_loss(group, record, without(record.in_sync, gone), record.behind)
+    after = _after_loss(group, record, without(record.in_sync, gone), record.behind)
+    return _as_unverified(record, after) if _is_single_failure(group, record, gone) else after
+
+
+def _is_single_failure(group: Group, record: Record, gone: Sequence[Copy]) -> bool:
+    """Return whether only the leader has failed, and nothing shows that its remaining followers lack a write.
+
+    A rollout adds a follower before it deletes one, whose copy stays in the record for a few seconds. That copy may
+    have been the only one to confirm the last write, but several others were receiving the same writes.
+    """
+    staying = {member.pod.uid for member in group.staying}
+    only_leader = [copy.has_place_of(record.leader) for copy in gone if copy.uid in staying] == [True]
+    positions = [member.position for copy in without(record.in_sync, gone) if (member := group.holder(copy))]
+    are_behind = all(position and position.value < record.min_position for position in positions)
+    return only_leader and len(positions) > 1 and not are_behind
 
 
 def only(group: Group, record: Record, member: Member) -> Record:
@@ -195,6 +208,11 @@ def only(group: Group, record: Record, member: Member) -> Record:
 def _distrusting(record: Record, copies: Sequence[Copy]) -> Record:
     """Return a record in which copies that may be erased are behind. Those without a claim come last."""
     return lag.move_behind(record, copies, (c if c.claim else replace(c, since=0, epoch=0) for c in copies))
+
+
+def _as_unverified(before: Record, after: Record) -> Record:
+    """Return a record after a loss, with the note that the loss is only possible."""
+    return replace(after, data_lost_at=before.data_lost_at, unverified_at=after.data_lost_at)
 
 
 def _after_loss(group: Group, record: Record, in_sync: tuple[Copy, ...], behind: tuple[Copy, ...]) -> Record:
