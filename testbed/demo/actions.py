@@ -108,7 +108,7 @@ def _roll_out_web(snapshot: Snapshot) -> Action:
 def _roll_out_broken(snapshot: Snapshot) -> Action:
     image = snapshot.images.get(scene.WEB, "")
     if image.endswith(BROKEN_SUFFIX):
-        return _roll_back()
+        return _roll_back(snapshot)
     action = Action(
         id="broken-release", category="change", title="Roll out a broken release", description=f"Needs {scene.WEB}."
     )
@@ -131,8 +131,10 @@ def _roll_out_broken(snapshot: Snapshot) -> Action:
     return replace(action, description=description, heading=heading, commands=(command,), perform=perform)
 
 
-def _roll_back() -> Action:
-    command = ("kubectl", "rollout", "undo", f"deployment/{scene.WEB}")
+def _roll_back(snapshot: Snapshot) -> Action:
+    """Return to the image that serves. `kubectl rollout undo` would return to a revision that may be broken, too."""
+    serving = (pod.image for pod in snapshot.pods_of(scene.WEB) if not pod.image.endswith(BROKEN_SUFFIX))
+    command = _set_image(scene.WEB, next(serving, snapshot.images[scene.WEB].removesuffix(BROKEN_SUFFIX)))
     return Action(
         id="roll-back",
         category="change",
@@ -153,6 +155,8 @@ def _change_config(snapshot: Snapshot) -> Action:
     )
     if not snapshot.greeting:
         return action
+    if snapshot.images.get(scene.WEB, BROKEN_SUFFIX).endswith(BROKEN_SUFFIX):
+        return replace(action, description="Needs a release of web that works.")
     position = GREETINGS.index(snapshot.greeting) if snapshot.greeting in GREETINGS else -1
     greeting = GREETINGS[(position + 1) % len(GREETINGS)]
     patch = json.dumps({"data": {"user.toml": f'greeting = "{greeting}"\n'}}, separators=(",", ":"))

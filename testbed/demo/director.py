@@ -235,7 +235,7 @@ def describe_buttons(snapshot: Snapshot, running: Action | None) -> list[dict[st
 
 
 def has_recovered(before: Snapshot, now: Snapshot) -> bool:
-    """Return whether the scene is healthy again according to its pods, its Supervisors, the client and `status`.
+    """Return whether the scene is healthy again for its pods, the Supervisors, the controller, the client and `status`.
 
     A broken release is ignored, and so are pods that were stuck before the action began.
     """
@@ -246,7 +246,8 @@ def has_recovered(before: Snapshot, now: Snapshot) -> bool:
     is_serving = (now.leader is not None or scene.DATABASE not in now.images) and (
         before.is_failing or not now.is_failing
     )
-    return all(pod.phase == "ready" for pod in pods) and now.ring_agrees and is_serving and not errors
+    is_settled = now.ring_agrees and now.former_copies <= before.former_copies
+    return all(pod.phase == "ready" for pod in pods) and is_settled and is_serving and not errors
 
 
 def summarize(before: Snapshot, after: Snapshot) -> str:

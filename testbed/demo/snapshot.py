@@ -59,6 +59,7 @@ class PodView:
     group: str
     workload: Workload
     node: str
+    image: str
     version: str
     phase: Phase
     leads: bool
@@ -84,6 +85,8 @@ class Snapshot:
     """The greeting in the scene's ConfigMap."""
     ring_agrees: bool = False
     """Whether the Supervisors of the scene's Ready pods see each other, and follow one leader."""
+    former_copies: frozenset[str] = frozenset()
+    """The uids of the deleted pods that the controller still counts as copies of the database."""
     hold: str = ""
     """Why the controller holds the election of the database. It is "" until a Supervisor's election is open, too."""
     errors: Sequence[Mapping[str, Any]] = ()
@@ -148,12 +151,14 @@ class Observer:
         record = self._cache.leader_record()
         is_open = any(pod.election_open for pod in pods if (pod.ring, pod.group) == (scene.RING, scene.DATABASE_GROUP))
         is_held = is_open and record.phase in (GroupPhase.HELD, GroupPhase.WAITING)
+        staying = {pod.uid for pod in pods if pod.phase != "terminating"}
         streams = (self._client.pages, self._client.writes)
         return Snapshot(
             pods=pods,
             images={name: image for name in scene.REPLICAS if (image := self._cache.image(name))},
             greeting=scene.greeting_in(self._cache.config(scene.WEB)),
             ring_agrees=not problems(list(filter(None, ready))),
+            former_copies=frozenset(copy.uid for copy in record.in_sync) - staying,
             hold=record.obstacle.explanation if is_held else "",
             errors=[
                 finding | {"ring": name}
@@ -186,6 +191,7 @@ class Observer:
             group=pod.service_group,
             workload=(pod.namespace, pod.workload.kind, pod.workload.name),
             node=pod.node,
+            image=pod.image,
             version=_version_of(pod.image),
             phase="off" if is_off else _phase(pod, simulated, is_waiting=bool(waits_for)),
             leads=pod.leader_label == LEADS,

@@ -29,6 +29,8 @@ class Pod(PodOnNode):
     """The object as the API server last sent it, without its status."""
     host_address: str
     created: str = field(default_factory=timestamp)
+    mounted_at: str = field(default_factory=timestamp)
+    """When its volumes were ready, and its init containers ran. It is "" while it waits for that."""
     start_task: asyncio.Task[None] | None = None
     """This waits for all that the container needs."""
     status_task: asyncio.Task[None] | None = None
@@ -123,7 +125,9 @@ class Pod(PodOnNode):
     def _init_status(self, container: Mapping[str, Any]) -> dict[str, Any]:
         if container.get("restartPolicy") == "Always" and not self.status.final_phase:
             return self._build_status(container, {"running": {"startedAt": self.created}}, ready=True)
-        return self._build_status(container, _terminated(0, self.created, self.created), ready=True)
+        if not self.mounted_at:
+            return self._build_status(container, {"waiting": {"reason": "PodInitializing"}}, ready=False)
+        return self._build_status(container, _terminated(0, self.mounted_at, self.mounted_at), ready=True)
 
     def _container_status(self, container: Mapping[str, Any]) -> dict[str, Any]:
         if self.container is not None and container["name"] != self.container["name"]:

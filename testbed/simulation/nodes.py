@@ -16,6 +16,7 @@ from typing import Self
 from testbed.kubelet import timing
 from testbed.kubelet.api import KubeletClient
 from testbed.kubelet.nodes import Nodes
+from testbed.kubelet.pod import timestamp
 from testbed.simulation.network import LoopbackAddresses, LoopNetwork
 from testbed.simulation.pod import Reference, SupervisorPod
 from testbed.simulation.ports import Port
@@ -109,10 +110,13 @@ class SupervisorNodes(Nodes[SupervisorPod]):
         if pod.container is None:
             await super()._prepare(pod)
             return
+        if not pod.logs:  # Init containers run only before the first start.
+            pod.mounted_at = ""
         for reference in pod.mounted_objects:
             data = await self._wait_for_object(pod, reference, "ContainerCreating")
             if reference == pod.config_source:
                 _mount_config(pod, data)
+        pod.mounted_at = pod.mounted_at or timestamp()
         for reference in pod.secrets_in_environment:
             pod.secrets[reference.name] = await self._wait_for_object(pod, reference, "CreateContainerConfigError")
 
@@ -135,6 +139,7 @@ class SupervisorNodes(Nodes[SupervisorPod]):
                 pod.address,
                 command,
                 blocked=BLOCKED in pod.annotations,
+                service_ports=pod.tcp_ports,
                 saved=pod.saved if pod.saves_state else None,
                 hostname=pod.name,
                 file=lambda: pod.peers_file,

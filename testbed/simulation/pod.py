@@ -54,6 +54,12 @@ class SupervisorPod(Pod):
         return next((c for c in containers if injection and c["name"] == injection.container), None)
 
     @property
+    def tcp_ports(self) -> list[int]:
+        """The TCP ports that the Supervisor's container declares."""
+        ports = (self.container or {}).get("ports", ())
+        return [port["containerPort"] for port in ports if port.get("protocol", "TCP") == "TCP"]
+
+    @property
     def package(self) -> Package:
         image = (self.container or {}).get("image", "")
         if image.endswith(BROKEN_SUFFIX):

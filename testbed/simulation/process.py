@@ -1,8 +1,10 @@
 """Run the model of one Supervisor in real time, behind its HTTP gateway and its gossip port."""
 
 import asyncio
+import contextlib
 import json
 from base64 import b64decode
+from collections.abc import Iterable
 from http import HTTPStatus
 from typing import Any
 from uuid import uuid4
@@ -21,7 +23,7 @@ class Process(Supervisor):
     """Runs on the loop's thread. `command` is the parsed command line, and `options` are those of `Supervisor`.
 
     If `blocked` is set, connections to the gateway time out. `in_pod` means that it has a network of its own, in which
-    the gateway listens on all addresses.
+    the gateway listens on all addresses. The service accepts connections on `service_ports`, and closes them.
     """
 
     def __init__(
@@ -32,6 +34,7 @@ class Process(Supervisor):
         *,
         blocked: bool = False,
         in_pod: bool = False,
+        service_ports: Iterable[int] = (),
         **options: Any,
     ) -> None:
         self.command, flags = command, command.flags
@@ -58,7 +61,11 @@ class Process(Supervisor):
             gateway.drop_packets()
         self.on_ended.append(self._close_sockets)
         network.listening[self.address] = self
-        network.clock.after(START_SECONDS, self._open_sockets, [gossip] if blocked else self._ports)
+        network.clock.after(START_SECONDS, self._open_sockets, [gossip] if blocked else [gateway, gossip])
+        if (delay := self.service.package.listens_after) is not None:
+            for number in set(service_ports) - {GATEWAY_PORT, gossip_port}:
+                self._ports.append(port := Port(network.loop, address, number, _hang_up))
+                network.clock.after(START_SECONDS + delay, self._open_service_port, port)
 
     @property
     def state(self) -> State:
@@ -78,6 +85,10 @@ class Process(Supervisor):
     def _open_sockets(self, ports: list[Port]) -> None:
         for port in ports if self.running else ():
             port.open()
+
+    def _open_service_port(self, port: Port) -> None:
+        with contextlib.suppress(OSError):  # A program of the host may have this port on all addresses.
+            self._open_sockets([port])
 
     def _close_sockets(self) -> None:
         for port in self._ports:
@@ -105,3 +116,7 @@ class Process(Supervisor):
         )
         writer.write(body)
         await writer.drain()
+
+
+async def _hang_up(_reader: asyncio.StreamReader, _writer: asyncio.StreamWriter) -> None:
+    """Serve nothing. The simulated client calls the model of the service directly."""

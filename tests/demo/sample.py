@@ -34,6 +34,7 @@ def sample_pod(nickname: str, **fields: Any) -> PodView:
         "group": f"{service}.default",
         "workload": ("habitat-demo", "Deployment", f"demo-{service}"),
         "node": "node-1",
+        "image": f"registry.example.com/demo/{service}:1.0.0",
         "version": "1.0.0",
         "phase": "ready",
         "leads": False,

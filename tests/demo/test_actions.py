@@ -4,8 +4,9 @@ from dataclasses import replace
 
 import pytest
 
-from testbed.demo import node_failure
+from testbed.demo import node_failure, scene
 from testbed.demo.actions import list_actions, next_version
+from testbed.demo.director import has_recovered
 from testbed.demo.snapshot import Snapshot
 from tests.demo.sample import HEALTHY, with_pod
 
@@ -49,3 +50,15 @@ def test_failures_that_no_command_causes_show_none() -> None:
 
 def test_actions_are_unavailable_without_the_scene() -> None:
     assert {(action.perform, action.description.split()[0]) for action in list_actions(Snapshot())} == {(None, "Needs")}
+
+
+def test_broken_release_can_only_be_replaced_by_one_that_works() -> None:
+    broken = replace(HEALTHY, images={scene.WEB: "registry.example.com/demo/web:1.0.2-broken"})
+    actions = {action.id: action for action in list_actions(broken)}
+    assert actions["roll-back"].command_line.endswith("web=registry.example.com/demo/web:1.0.0")
+    assert actions["change-config"].perform is None
+
+
+def test_action_lasts_until_the_controller_has_dropped_the_copies_that_it_deleted() -> None:
+    lagging = replace(HEALTHY, former_copies=frozenset({"demo-db-c"}))
+    assert (has_recovered(HEALTHY, lagging), has_recovered(lagging, lagging)) == (False, True)

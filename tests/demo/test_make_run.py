@@ -33,8 +33,10 @@ def run(programs: dict[str, Path]) -> Iterator[Run]:
 
 
 def is_idle(parts: Parts) -> bool:
-    """Return whether no action runs. Whether a node can be turned off also depends on where the pods are."""
-    return all(action["enabled"] for action in parts["actions"] if action["id"] != "turn-off-node")
+    """Return whether no action runs. Two actions also depend on where the pods are, or on the release of web."""
+    return all(
+        action["enabled"] for action in parts["actions"] if action["id"] not in ("turn-off-node", "change-config")
+    )
 
 
 def assert_succeeded(entry: dict[str, Any]) -> None:
@@ -70,6 +72,8 @@ def assert_tools_agree(run: Run, exit_code: int = 0) -> None:
     run.follow(lambda parts: bool(parts["status"]["errors"]) if exit_code else parts["status"]["settled"])
     for tool in ("status -A", "doctor"):
         wait_for(f"{tool} to agree", lambda tool=tool: run.exit_code(tool) == exit_code, seconds=120)
+    codes = {finding["code"] for finding in run.follow(bool)[scene.RING]["findings"]}
+    assert codes.isdisjoint({"PortsNotOpened", "ConfigurationOutdated", "DataLost"})
 
 
 def test_scene_starts_with_a_bound_web_service_and_traffic(run: Run) -> None:

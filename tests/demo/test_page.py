@@ -23,6 +23,11 @@ return [...document.querySelectorAll("#live *:not(#latest, #latest *, svg, svg *
   .filter((node) => node.clientWidth && node.scrollWidth > node.clientWidth + 1)
   .map((node) => node.outerHTML.slice(0, 80));
 """
+_OFF_SCREEN = """
+return [...document.querySelectorAll(arguments[0])]
+  .filter((node) => node.getBoundingClientRect().top < 0 || node.getBoundingClientRect().bottom > innerHeight + 1)
+  .map((node) => node.textContent);
+"""
 
 
 class LivePage(Page):
@@ -211,6 +216,30 @@ def test_views_are_tabs_for_the_keyboard(page: LivePage) -> None:
     assert page.focused().get_attribute("id") == "manifest-tab"
     page.until(lambda: page.visible_text("#result"))
     assert not page.visible_text("#live")
+
+
+def test_each_finding_has_its_subject(page: LivePage, demo: SampleDemo) -> None:
+    errors = [{"ring": scene.RING, "code": code, "meaning": "", "pods": []} for code in ("First", "Second")]
+    demo.show(replace(HEALTHY, errors=errors))
+    assert [text.split()[0] for text in page.until(lambda: page.texts("#details .error"))] == ["kubectl"] * 2
+
+
+def test_small_laptop_shows_the_leader_and_all_actions_without_scrolling(page: LivePage, demo: SampleDemo) -> None:
+    resize(page.driver, 1280, 800)
+    for chapter in TOUR:
+        demo.state.add_chapter(chapter)
+    binds = {"backend": BindView(group="web.default"), "database": BindView(group="db.default")}
+    snapshot = with_pod(with_pod(HEALTHY, "proxy A", binds=binds), "db A", entries=1)
+    demo.show(snapshot)
+    page.until(lambda: "proxy A" in page.visible_text("#ring"))
+    assert page.driver.execute_script(_OFF_SCREEN, ".pod.leader, .action") == []
+
+
+def test_focus_stays_on_the_screen_when_the_keyboard_starts_an_action(page: LivePage, demo: SampleDemo) -> None:
+    resize(page.driver, 390, 600)
+    page.driver.find_element("css selector", "[data-action=kill-leader]").send_keys(Keys.ENTER)
+    page.until(lambda: page.texts(".entry"))
+    assert page.driver.execute_script(_OFF_SCREEN, ":focus") == []
 
 
 @pytest.mark.parametrize("dark", [False, True], ids=["light", "dark"])

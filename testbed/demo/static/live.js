@@ -35,8 +35,11 @@ function build() {
     open("manifest");
     manifest.showScene();
   });
-  byId("show-actions").addEventListener("click", () => byId("actions").scrollIntoView({ block: "end" }));
-  byId("actions").addEventListener("click", ({ target }) => startAction(target.closest("[data-action]")));
+  byId("show-tour").addEventListener("click", () => {
+    byId("chapters").querySelector("[aria-selected=true]")?.focus();
+    byId("tour").scrollIntoView({ block: "nearest" });
+  });
+  byId("actions").addEventListener("click", ({ target, detail }) => startAction(target.closest("[data-action]"), detail > 0));
   return { open, manifest, stage: new Stage(parts) };
 }
 
@@ -94,10 +97,11 @@ function actionButton({ id, title, description, enabled, running }) {
   return button;
 }
 
-async function startAction(button) {
+async function startAction(button, byPointer) {
   if (!button || button.ariaDisabled === "true" || requesting) return;
   requesting = true;
-  if (byId("scene").getBoundingClientRect().top < 0) byId("stage").scrollIntoView(); // On a phone, it is above the buttons.
+  // On a phone, the scene is above the buttons. The keyboard's focus must stay in view.
+  if (byPointer && byId("scene").getBoundingClientRect().top < 0) byId("stage").scrollIntoView();
   const refusal = await post("/live/action", { action: button.dataset.action }).then(() => "", (error) => error.message);
   renew(byId("refused"), refusal);
   requesting = false;

@@ -136,12 +136,12 @@ function meter({ name, service, served, failed, lost, targets, history }, index)
 
 function statusDetails({ errors, settled }, ring, hasUnreachablePod) {
   const here = errors.filter((error) => error.ring === ring);
-  const status = element("code", "", "kubectl habitat status -A");
+  const status = () => element("code", "", "kubectl habitat status -A"); // A node can be in only one place.
   if (here.length) {
-    return here.map((error) => element("p", "error", status, " reports ", element("strong", "", error.code), ". ", ...prose(error.meaning)));
+    return here.map((error) => element("p", "error", status(), " reports ", element("strong", "", error.code), ". ", ...prose(error.meaning)));
   }
-  if (hasUnreachablePod && settled) return [element("p", "", status, " reports no errors yet. It takes the ring several seconds to notice that a pod does not answer.")];
+  if (hasUnreachablePod && settled) return [element("p", "", status(), " reports no errors yet. It takes the ring several seconds to notice that a pod does not answer.")];
   const verdict = errors.length ? " reports an error in another ring." : " reports no errors.";
-  const text = settled || errors.length ? [status, verdict] : ["The ring is changing."];
+  const text = settled || errors.length ? [status(), verdict] : ["The ring is changing."];
   return [element("p", settled ? "healthy" : "", ...text, element("span", "quiet", " Select a pod to see its real name and status."))];
 }
