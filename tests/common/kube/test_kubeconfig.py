@@ -127,7 +127,7 @@ def kubeconfig_text(**content: Any) -> str:
     ("content", "message"),
     [
         ("", "has no current context; name one with --context; it has: none"),
-        ("a: [", "is not YAML, line 1"),
+        ("a: b: c", "is not YAML, line 1"),
         ("[1, 2]", "is not a kubeconfig"),
         (kubeconfig_text(**{"current-context": "y"}), "has no context 'y'; it has: x"),
         (kubeconfig_text(clusters=[]), "the context 'x' names the cluster 'c', which does not exist"),
@@ -172,6 +172,7 @@ AS_YAML = yaml.safe_dump(json.loads(kubeconfig_text()))
         AS_YAML + "---\n[: only the first document is read\n",
         AS_YAML.replace(": x\n", ": x\t\n"),
         AS_YAML.replace(": c\n", ": 2024-01-02\n"),
+        AS_YAML.replace(": c\n", ": 12:30\n"),
     ],
 )
 def test_unusual_kubeconfig_is_accepted_as_by_kubectl(tmp_path: Path, content: str) -> None:

@@ -9,8 +9,7 @@ from pathlib import Path
 from webhook.cli.interruption import interruptible
 from webhook.common.manifests.compare import json_equal
 from webhook.common.manifests.documents import Document
-from webhook.common.manifests.image_tags import with_tags
-from webhook.common.manifests.output import save_documents
+from webhook.common.manifests.image_tags import save_documents, with_tags
 from webhook.common.runtime.errors import UnreadableInputError
 from webhook.inject.workloads import KubeObject, iter_objects, with_values
 from webhook.inject.workloads import Path as FieldPath

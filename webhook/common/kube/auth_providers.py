@@ -8,25 +8,23 @@ import json
 import threading
 import time
 from base64 import urlsafe_b64decode
-from collections.abc import Callable, Mapping
-from copy import deepcopy
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from http import HTTPStatus
 from pathlib import Path
 from typing import Any
 from urllib.parse import quote_plus, urljoin, urlsplit
 
+import yaml
 from urllib3 import BaseHTTPResponse, make_headers
 from urllib3.exceptions import HTTPError
 
 from webhook.common.kube import transport
 from webhook.common.kube.errors import ConfigError
-from webhook.common.kube.kubeconfig import Entry
+from webhook.common.kube.kubeconfig import Entry, Loader
 from webhook.common.kube.tls import Certificates
-from webhook.common.manifests.documents import first_document
-from webhook.common.manifests.output import render_document, save_documents
-from webhook.common.objects.raw import mapping, sequence, string
-from webhook.common.runtime.errors import UnreadableInputError
+from webhook.common.objects.raw import mapping, string
+from webhook.common.runtime.files import replacing
 
 _EXPIRY_MARGIN_SECONDS = 10
 _TIMEOUT_SECONDS = 30.0
@@ -117,18 +115,48 @@ def _has_expired(token: str, *, can_renew: bool) -> bool:
 
 
 def _save(settings: Entry, tokens: Mapping[str, str]) -> None:
-    """Write new tokens to each user of the kubeconfig that has the same refresh token."""
+    text = _with_tokens(settings.file.read_bytes(), settings, tokens)
+    with replacing(settings.file) as file:
+        file.write(text.encode())
+
+
+def _with_tokens(content: bytes, settings: Entry, tokens: Mapping[str, str]) -> str:
+    """Return a kubeconfig with new tokens for each user that has the same refresh token."""
     try:
-        document = first_document(settings.file.read_bytes(), str(settings.file))
-        value = deepcopy(document.value)
-        for entry in sequence(value, "users"):
-            config = mapping(mapping(entry, "user"), "auth-provider").get("config")
-            if isinstance(config, dict) and config.get("refresh-token") == settings.text("refresh-token"):
-                config.update(tokens)
-        rendered = render_document(document, value, "yaml" if document.part else "json")
-        save_documents(settings.file, [(document, rendered.text)])
-    except UnreadableInputError as error:
-        raise settings.error(f"has a new token, which cannot be saved ({error.problem}); log in again") from None
+        document = json.loads(content)
+    except ValueError:
+        # kubectl reads `y` and 012345678901 differently from PyYAML, so each value keeps its spelling and its quotes.
+        root = next(yaml.compose_all(content, Loader))
+        for node in _mappings(root):
+            if {key.value: value.value for key, value in node.value}.get("refresh-token") == settings.text(
+                "refresh-token"
+            ):
+                node.value = [pair for pair in node.value if pair[0].value not in tokens]
+                node.value += [(_quoted(key), _quoted(value)) for key, value in tokens.items()]
+        return str(yaml.serialize(root, allow_unicode=True))
+    for entry in document["users"]:
+        provider = mapping(mapping(entry, "user"), "auth-provider")
+        if provider.get("config") == settings.fields:
+            provider["config"].update(tokens)
+    return json.dumps(document, indent=2)
+
+
+def _mappings(root: yaml.Node | None) -> Iterator[yaml.Node]:
+    """Yield each mapping of a document once, however many aliases it has."""
+    pending, seen = [root], set()
+    while pending:
+        if (node := pending.pop()) in seen:
+            continue
+        seen.add(node)
+        if isinstance(node, yaml.MappingNode):
+            pending += [value for _, value in node.value]
+            yield node
+        elif isinstance(node, yaml.SequenceNode):
+            pending += node.value
+
+
+def _quoted(text: str) -> yaml.Node:
+    return yaml.ScalarNode("tag:yaml.org,2002:str", text, style='"')
 
 
 def _legacy_authorization(provider: Entry) -> str:

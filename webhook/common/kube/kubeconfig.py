@@ -1,19 +1,21 @@
 """Read and merge kubeconfigs by the rules of kubectl.
 
 The rules come from client-go: `tools/clientcmd/loader.go` merges files, and `tools/clientcmd/client_config.go` selects
-the context. `tools/clientcmd/api/latest` decodes a file with the YAML serializer of apimachinery, which calls
-`yaml.YAMLToJSON`.
+the context. `tools/clientcmd/api/latest` decodes a file with the YAML serializer of apimachinery, whose
+`yaml.YAMLToJSON` reads only the first document.
 """
 
+import json
 from base64 import b64decode
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+import yaml
+
 from webhook.common.kube.errors import ConfigError
-from webhook.common.manifests.documents import first_document
-from webhook.common.runtime.errors import UnreadableInputError
 from webhook.common.runtime.files import LatestContent
 
 _SECTIONS = {"clusters": "cluster", "users": "user", "contexts": "context"}
@@ -121,12 +123,32 @@ def select_context(files: Sequence[Path], context: str) -> tuple[Entry, Entry, E
     return selected, cluster, user or Entry(selected.file, "no user", {})
 
 
+class Loader(getattr(yaml, "CSafeLoader", yaml.SafeLoader)):  # type: ignore[misc]
+    """Reads YAML as kubectl does. Its parser is a port of libyaml, which unlike PyYAML allows a tab after a value."""
+
+    def resolve(self, kind: type[yaml.Node], value: str | None, implicit: Any) -> Any:
+        """Keep dates, `=`, and times such as 12:30 as strings."""
+        tag = super().resolve(kind, value, implicit)
+        return self.DEFAULT_SCALAR_TAG if tag.endswith((":timestamp", ":value")) or ":" in (value or "") else tag
+
+
+def parse_document(content: bytes) -> Any:
+    """Parse JSON, or the first document of YAML. Raises yaml.YAMLError."""
+    with suppress(ValueError):
+        return json.loads(content)  # PyYAML rejects JSON that is indented with tabs.
+    try:
+        return next(yaml.load_all(content, Loader), None)
+    except ValueError:  # A value does not match its tag.
+        raise yaml.YAMLError from None
+
+
 def _read_file(file: Path) -> Mapping[str, Any]:
     try:
-        content = first_document(file.read_bytes(), str(file)).value or {}
-    except UnreadableInputError as error:
+        content = parse_document(file.read_bytes()) or {}
+    except yaml.YAMLError as error:
         # Omit the error's text, which may contain a token or a key.
-        raise ConfigError(f"{file} is not YAML{'' if error.line is None else f', line {error.line + 1}'}") from None
+        mark = getattr(error, "problem_mark", None)
+        raise ConfigError(f"{file} is not YAML{f', line {mark.line + 1}' if mark else ''}") from None
     if not isinstance(content, dict):
         raise ConfigError(f"{file} is not a kubeconfig; check it with `kubectl config view`")
     return content

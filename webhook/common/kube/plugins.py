@@ -12,12 +12,12 @@ from base64 import b64encode
 from datetime import UTC, datetime
 from typing import Any
 
+import yaml
+
 from webhook.common.kube.access import Credentials
 from webhook.common.kube.errors import ConfigError
-from webhook.common.kube.kubeconfig import Entry
-from webhook.common.manifests.documents import first_document
+from webhook.common.kube.kubeconfig import Entry, parse_document
 from webhook.common.objects.raw import mapping, string
-from webhook.common.runtime.errors import UnreadableInputError
 from webhook.common.runtime.platform import find_program, is_path
 from webhook.common.text import escape_controls
 
@@ -90,14 +90,14 @@ class Plugin:
         if self._settings.fields.get("provideClusterInfo"):
             spec["cluster"] = _cluster_info(self._cluster)
         request = {"kind": "ExecCredential", "apiVersion": self._settings.text("apiVersion"), "spec": spec}
-        # Shell scripts search this text, so it has no spaces, as in Go.
-        return json.dumps(request, separators=(",", ":"))
+        # Shell scripts search this text, so it has no spaces, as in Go. An extension may have a value with a YAML tag.
+        return json.dumps(request, separators=(",", ":"), default=str)
 
     def _parse(self, output: bytes) -> tuple[Credentials, datetime | None]:
         """Return the credentials in a plugin's output, and when they expire. Errors never quote the output."""
         try:
-            response = first_document(output, "the plugin's output").value
-        except UnreadableInputError:
+            response = parse_document(output)
+        except yaml.YAMLError:
             response = None
         version = self._settings.text("apiVersion")
         if not isinstance(response, dict) or response.get("apiVersion") != version:

@@ -194,12 +194,6 @@ def parse(text: str, source: str, warnings: list[UnreadableInputError]) -> list[
     return documents
 
 
-def first_document(content: bytes, source: str) -> Document:
-    """Parse only the first document, as Go's `yaml.YAMLToJSON` does. Raises UnreadableInputError."""
-    _, text = next(_split_stream(decode(content, source)), (0, ""))
-    return next(iter(parse(text, source, [])), Document(source, 1, None, "", None))
-
-
 def _parse_json(text: str, source: str, warnings: list[UnreadableInputError]) -> list[Document] | None:
     """Read the documents of a JSON text. Return None if it is YAML."""
     if not text.lstrip().startswith("{"):

@@ -5,7 +5,6 @@ does (`scalars.py`), and tags never construct objects. Aliases are expanded when
 """
 
 import math
-import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal
@@ -15,7 +14,7 @@ import yaml
 from webhook.common.manifests.events import PARSER, mask_colons
 from webhook.common.manifests.repairs import find_repair
 from webhook.common.manifests.scalars import Scalar, json_number, key_text, resolve_plain
-from webhook.common.manifests.syntax_hints import yaml_hint
+from webhook.common.manifests.syntax_hints import find_unprintable, yaml_hint
 from webhook.common.runtime.errors import UnreadableInputError
 
 MAX_DEPTH = 200
@@ -30,7 +29,6 @@ _NODE_SIZE = 10
 _MAX_QUOTED_KEY_LENGTH = 60
 
 _TOO_DEEP, _TOO_DEEP_ADVICE = f"nested more than {MAX_DEPTH} levels deep", "check whether the file is a manifest"
-_UNPRINTABLE = re.compile("[^\t\n\r\x20-\x7e\x85\xa0-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 _CORE_TAG_PREFIX = "tag:yaml.org,2002:"
 _BLOCK_STYLES = ("|", ">")
 _IGNORED_TAGS = frozenset({None, "!", _CORE_TAG_PREFIX + "map", _CORE_TAG_PREFIX + "seq"})
@@ -121,10 +119,8 @@ def read_stream(
 
 def _syntax_error(error: Exception, text: str, source: str, first_line: int) -> UnreadableInputError:
     """Return the error with its line, which libyaml does not report for unprintable characters."""
-    if match := _UNPRINTABLE.search(text):
-        before = text[: match.start()]
-        problem = f"the character U+{ord(match[0]):04X} is not allowed in YAML"
-        line, column = before.count("\n"), len(before) - (before.rfind("\n") + 1)
+    if unprintable := find_unprintable(text):
+        line, column, problem = unprintable
         return UnreadableInputError(
             source, problem, line=first_line + line, column=column, advice="escape it in double quotes"
         )

@@ -1,18 +1,14 @@
 """Write documents as one YAML or JSON stream that kubectl can read. Unchanged text stays exactly as it is."""
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
-from pathlib import Path
 from typing import Any
 
 from webhook.common.manifests.compare import json_equal
 from webhook.common.manifests.documents import Document, Format
 from webhook.common.manifests.edit import edit_text, serialize_document
-from webhook.common.manifests.encoding import decode, encode
 from webhook.common.manifests.json_stream import dump_json
 from webhook.common.manifests.write import block_lines
-from webhook.common.runtime.errors import UnreadableInputError
-from webhook.common.runtime.files import replacing
 
 _DOCUMENT_START, _DOCUMENT_END = "---\n", "...\n"
 
@@ -59,20 +55,3 @@ def join_documents(documents: Iterable[DocumentText]) -> Iterator[str]:
         yield document.text
         previous_text = document.text or previous_text
         closed = closed if document.closed is None else document.closed
-
-
-def save_documents(file: Path, documents: Sequence[tuple[Document, str]]) -> None:
-    """Replace the texts of some documents in a file. They must be in file order. Raises UnreadableInputError."""
-    try:
-        original = file.read_bytes()
-        text, position, pieces = decode(original, str(file)), 0, []
-        for document, new in documents:
-            start = text.find(document.text, position)
-            if start < 0:
-                raise UnreadableInputError(str(file), "the file has just changed", advice="run the command again")
-            pieces += [text[position:start], new]
-            position = start + len(document.text)
-        with replacing(file) as new_file:
-            new_file.write(encode("".join(pieces) + text[position:], original))
-    except OSError as error:
-        raise UnreadableInputError(str(file), error.strerror or str(error)) from error

@@ -5,6 +5,7 @@ from collections.abc import Callable, Mapping
 
 _NO_BREAK_SPACE = "\u00a0"
 _UNQUOTED_IPV6 = re.compile(r"[\[{,:]\s*::")
+_UNPRINTABLE = re.compile("[^\t\n\r\x20-\x7e\x85\xa0-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 _TRAILING_COMMA = re.compile(r",\s*[}\]]")
 
 _HELM_HINT = "this looks like a Helm template; render it first with `helm template`"
@@ -16,6 +17,15 @@ _LINE_HINTS: Mapping[str, Callable[[str], bool]] = {
     "put addresses that begin with a colon in quotes": lambda line: bool(_UNQUOTED_IPV6.search(line)),
 }
 _C_COMMENTS = ("//", "/*")
+
+
+def find_unprintable(text: str) -> tuple[int, int, str] | None:
+    """Return the line, the column, and a description of the first character that YAML does not allow."""
+    if not (match := _UNPRINTABLE.search(text)):
+        return None
+    before = text[: match.start()]
+    problem = f"the character U+{ord(match[0]):04X} is not allowed in YAML"
+    return before.count("\n"), len(before) - (before.rfind("\n") + 1), problem
 
 
 def yaml_hint(text: str, line: int) -> str:

@@ -140,7 +140,7 @@ def test_unreadable_file_does_not_stop_the_others(builder: FakeBuilder, tmp_path
     result = run_outdated(builder, tmp_path, "--write")
     assert result.exit_code == 2
     assert (tmp_path / "a.yaml").read_text() == f"a: [\n---\n{manifest(f'acme/web:{NEW}')}"
-    assert f"Error: {tmp_path}/a.yaml:2:1: " in result.stderr
+    assert f"Error: {tmp_path}/a.yaml:1:4: " in result.stderr
     assert f"Error: {tmp_path}/b.yaml:1:1: byte 0xFF is not UTF-8" in result.stderr
 
 
