@@ -106,7 +106,7 @@ def test_document_with_directives_follows_one_that_is_not_closed(tmp_path: Path)
 
 
 UNREADABLE = {
-    b"a: [1\n": r"standard input:2:1: .*expected ',' or ']'",
+    b"a: [1\n": r"standard input:1:4: the \[ is not closed",
     b"a: \xff\n": r"standard input:1:4: byte 0xFF is not UTF-8; save the file as UTF-8",
     b"# nothing\n": r"standard input: there is no Kubernetes object; check the file name",
     b"": r"standard input: there is no Kubernetes object",
