@@ -194,7 +194,7 @@ def _is_single_failure(group: Group, record: Record, gone: Sequence[Copy]) -> bo
     """
     staying = {member.pod.uid for member in group.staying}
     only_leader = [copy.has_place_of(record.leader) for copy in gone if copy.uid in staying] == [True]
-    positions = [member.position for copy in without(record.in_sync, gone) if (member := group.holder(copy))]
+    positions = [member.position for member in group.members if copy_of(group, without(record.in_sync, gone), member)]
     are_behind = all(position and position.value < record.min_position for position in positions)
     return only_leader and len(positions) > 1 and not are_behind
 
