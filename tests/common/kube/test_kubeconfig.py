@@ -127,7 +127,7 @@ def kubeconfig_text(**content: Any) -> str:
     ("content", "message"),
     [
         ("", "has no current context; name one with --context; it has: none"),
-        ("a: [", "is not YAML, line 1"),
+        ("a: b: c", "is not YAML, line 1"),
         ("[1, 2]", "is not a kubeconfig"),
         (kubeconfig_text(**{"current-context": "y"}), "has no context 'y'; it has: x"),
         (kubeconfig_text(clusters=[]), "the context 'x' names the cluster 'c', which does not exist"),
@@ -158,6 +158,9 @@ def test_invalid_kubeconfig_is_named_and_not_quoted(tmp_path: Path, content: str
     assert refused.value.__cause__ is None
 
 
+AS_YAML = yaml.safe_dump(json.loads(kubeconfig_text()))
+
+
 @pytest.mark.parametrize(
     "content",
     [
@@ -165,6 +168,11 @@ def test_invalid_kubeconfig_is_named_and_not_quoted(tmp_path: Path, content: str
         kubeconfig_text(users=[{"name": "u"}]),
         kubeconfig_text(users=[]).replace("https", "http"),
         with_user({"exec": None, "auth-provider": None}),
+        AS_YAML + "---\n",
+        AS_YAML + "---\n[: only the first document is read\n",
+        AS_YAML.replace(": x\n", ": x\t\n"),
+        AS_YAML.replace(": c\n", ": 2024-01-02\n"),
+        AS_YAML.replace(": c\n", ": 12:30\n"),
     ],
 )
 def test_unusual_kubeconfig_is_accepted_as_by_kubectl(tmp_path: Path, content: str) -> None:

@@ -21,10 +21,10 @@ from urllib3.exceptions import HTTPError
 
 from webhook.common.kube import transport
 from webhook.common.kube.errors import ConfigError
-from webhook.common.kube.kubeconfig import Entry
+from webhook.common.kube.kubeconfig import Entry, Loader
 from webhook.common.kube.tls import Certificates
 from webhook.common.objects.raw import mapping, string
-from webhook.common.runtime.files import replace_content
+from webhook.common.runtime.files import replacing
 
 _EXPIRY_MARGIN_SECONDS = 10
 _TIMEOUT_SECONDS = 30.0
@@ -115,26 +115,30 @@ def _has_expired(token: str, *, can_renew: bool) -> bool:
 
 
 def _save(settings: Entry, tokens: Mapping[str, str]) -> None:
-    """Write new tokens to each user of the kubeconfig that has the same refresh token."""
-    content = settings.file.read_bytes()
+    text = _with_tokens(settings.file.read_bytes(), settings, tokens)
+    with replacing(settings.file) as file:
+        file.write(text.encode())
+
+
+def _with_tokens(content: bytes, settings: Entry, tokens: Mapping[str, str]) -> str:
+    """Return a kubeconfig with new tokens for each user that has the same refresh token."""
     try:
         document = json.loads(content)
     except ValueError:
         # kubectl reads `y` and 012345678901 differently from PyYAML, so each value keeps its spelling and its quotes.
-        [root] = yaml.compose_all(content, yaml.SafeLoader)
+        root = next(yaml.compose_all(content, Loader))
         for node in _mappings(root):
             if {key.value: value.value for key, value in node.value}.get("refresh-token") == settings.text(
                 "refresh-token"
             ):
                 node.value = [pair for pair in node.value if pair[0].value not in tokens]
                 node.value += [(_quoted(key), _quoted(value)) for key, value in tokens.items()]
-        replace_content(settings.file, yaml.serialize(root, allow_unicode=True).encode())
-        return
+        return str(yaml.serialize(root, allow_unicode=True))
     for entry in document["users"]:
         provider = mapping(mapping(entry, "user"), "auth-provider")
         if provider.get("config") == settings.fields:
             provider["config"].update(tokens)
-    replace_content(settings.file, json.dumps(document, indent=2).encode())
+    return json.dumps(document, indent=2)
 
 
 def _mappings(root: yaml.Node | None) -> Iterator[yaml.Node]:

@@ -1,7 +1,8 @@
 """Read and merge kubeconfigs by the rules of kubectl.
 
 The rules come from client-go: `tools/clientcmd/loader.go` merges files, and `tools/clientcmd/client_config.go` selects
-the context.
+the context. `tools/clientcmd/api/latest` decodes a file with the YAML serializer of apimachinery, whose
+`yaml.YAMLToJSON` reads only the first document.
 """
 
 import json
@@ -122,13 +123,22 @@ def select_context(files: Sequence[Path], context: str) -> tuple[Entry, Entry, E
     return selected, cluster, user or Entry(selected.file, "no user", {})
 
 
+class Loader(getattr(yaml, "CSafeLoader", yaml.SafeLoader)):  # type: ignore[misc]
+    """Reads YAML as kubectl does. Its parser is a port of libyaml, which unlike PyYAML allows a tab after a value."""
+
+    def resolve(self, kind: type[yaml.Node], value: str | None, implicit: Any) -> Any:
+        """Keep dates, `=`, and times such as 12:30 as strings."""
+        tag = super().resolve(kind, value, implicit)
+        return self.DEFAULT_SCALAR_TAG if tag.endswith((":timestamp", ":value")) or ":" in (value or "") else tag
+
+
 def parse_document(content: bytes) -> Any:
-    """Parse JSON or YAML. Raises yaml.YAMLError."""
+    """Parse JSON, or the first document of YAML. Raises yaml.YAMLError."""
     with suppress(ValueError):
         return json.loads(content)  # PyYAML rejects JSON that is indented with tabs.
     try:
-        return yaml.safe_load(content)
-    except ValueError:  # A value looks like a date, but is not one.
+        return next(yaml.load_all(content, Loader), None)
+    except ValueError:  # A value does not match its tag.
         raise yaml.YAMLError from None
 
 

@@ -90,7 +90,7 @@ class Plugin:
         if self._settings.fields.get("provideClusterInfo"):
             spec["cluster"] = _cluster_info(self._cluster)
         request = {"kind": "ExecCredential", "apiVersion": self._settings.text("apiVersion"), "spec": spec}
-        # Shell scripts search this text, so it has no spaces, as in Go. YAML may have parsed dates in an extension.
+        # Shell scripts search this text, so it has no spaces, as in Go. An extension may have a value with a YAML tag.
         return json.dumps(request, separators=(",", ":"), default=str)
 
     def _parse(self, output: bytes) -> tuple[Credentials, datetime | None]:

@@ -1,7 +1,8 @@
 """Read and write manifests in YAML and JSON, and keep their comments and layout when they change.
 
-`documents` reads files into `Document`s. It uses `encoding` for the bytes, `json_stream` for JSON, and `nodes` and
-`scalars` to parse YAML as Kubernetes does. `syntax_hints` explains common syntax errors.
+`documents` reads files into `Document`s. It uses `encoding` for the bytes, `json_stream` for JSON, and `nodes`,
+`events` and `scalars` to parse YAML as Kubernetes does. `syntax_hints` explains common syntax errors, and `repairs`
+finds their lines.
 
 `output` writes a document with a new value. `edit` changes only the affected lines, `compare` matches old and new
 values, `write` formats new YAML, and `verify` checks that the result reads back correctly. `image_tags` replaces image
@@ -9,5 +10,5 @@ tags in files, and `installation` renders the manifests of `habitat-webhook inst
 
 Files are read as `kubectl` does: in UTF-8 or UTF-16, and the last of duplicate keys wins. Values that are nested more
 than 200 levels deep are refused, and so are aliases that expand to more than a million characters beyond the length of
-their document. Documents are parsed one at a time, so time and memory grow linearly.
+the whole input. Documents are parsed one at a time, so time and memory grow linearly.
 """

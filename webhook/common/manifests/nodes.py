@@ -5,35 +5,30 @@ does (`scalars.py`), and tags never construct objects. Aliases are expanded when
 """
 
 import math
-import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal
 
 import yaml
 
+from webhook.common.manifests.events import PARSER, mask_colons
+from webhook.common.manifests.repairs import find_repair
 from webhook.common.manifests.scalars import Scalar, json_number, key_text, resolve_plain
-from webhook.common.manifests.syntax_hints import yaml_hint
+from webhook.common.manifests.syntax_hints import find_unprintable, yaml_hint
 from webhook.common.runtime.errors import UnreadableInputError
 
 MAX_DEPTH = 200
 """The maximum nesting depth. The deepest real objects, schemas of CustomResourceDefinitions, have about 60 levels."""
 
 MAX_ALIAS_EXPANSION = 1_000_000
-"""How many characters aliases may add to a stream. Manifests need fewer, and expanding this many is still fast."""
+"""How many characters aliases may add to an input. Manifests need fewer, and expanding this many is still fast."""
 
 _NODE_SIZE = 10
 """The number of characters that each node counts as, in addition to its text."""
 
 _MAX_QUOTED_KEY_LENGTH = 60
 
-# Use libyaml if PyYAML was built with it. It produces the same events much faster.
-_PARSER = getattr(yaml, "CLoader", yaml.Loader)
-_FLOW_COLON = re.compile(r":(?<=[^\s\"'\[\]{},]:)(?=[,?\[\]{}])")
-"""A colon inside an unquoted value, before a comma, brace or bracket."""
-
 _TOO_DEEP, _TOO_DEEP_ADVICE = f"nested more than {MAX_DEPTH} levels deep", "check whether the file is a manifest"
-_UNPRINTABLE = re.compile("[^\t\n\r\x20-\x7e\x85\xa0-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 _CORE_TAG_PREFIX = "tag:yaml.org,2002:"
 _BLOCK_STYLES = ("|", ">")
 _IGNORED_TAGS = frozenset({None, "!", _CORE_TAG_PREFIX + "map", _CORE_TAG_PREFIX + "seq"})
@@ -96,14 +91,23 @@ class YamlDocument:
     """Whether the document ends with `...`."""
 
 
-def read_stream(text: str, source: str, *, first_line: int = 0, max_nodes: int | None = None) -> list[YamlDocument]:
+class AliasBudget:
+    """The number of characters that aliases may still add to an input of the given length."""
+
+    def __init__(self, length: int) -> None:
+        self.left = MAX_ALIAS_EXPANSION + length
+
+
+def read_stream(
+    text: str, source: str, *, first_line: int = 0, max_nodes: int | None = None, budget: AliasBudget | None = None
+) -> list[YamlDocument]:
     """Split YAML into documents whose texts add up to the whole text. Raises UnreadableInputError.
 
     `first_line` is where the text begins in its file. `max_nodes` limits the number of nodes in all documents
-    together, which bounds the memory.
+    together, which bounds the memory. All texts of one input share a `budget`.
     """
     try:
-        parts = list(_Composer(text, source, first_line, max_nodes).parts())
+        parts = list(_Composer(text, source, first_line, max_nodes, budget or AliasBudget(len(text))).parts())
     except (yaml.YAMLError, UnicodeEncodeError) as error:
         raise _syntax_error(error, text, source, first_line) from error
     if not parts:
@@ -115,10 +119,8 @@ def read_stream(text: str, source: str, *, first_line: int = 0, max_nodes: int |
 
 def _syntax_error(error: Exception, text: str, source: str, first_line: int) -> UnreadableInputError:
     """Return the error with its line, which libyaml does not report for unprintable characters."""
-    if match := _UNPRINTABLE.search(text):
-        before = text[: match.start()]
-        problem = f"the character U+{ord(match[0]):04X} is not allowed in YAML"
-        line, column = before.count("\n"), len(before) - (before.rfind("\n") + 1)
+    if unprintable := find_unprintable(text):
+        line, column, problem = unprintable
         return UnreadableInputError(
             source, problem, line=first_line + line, column=column, advice="escape it in double quotes"
         )
@@ -127,19 +129,10 @@ def _syntax_error(error: Exception, text: str, source: str, first_line: int) -> 
     line, column = (mark.line, mark.column) if mark else (0, 0)
     if problem == "exceeded maximum nesting depth":  # libyaml scans ahead, so its higher limit can be reached first.
         return UnreadableInputError(source, _TOO_DEEP, line=first_line + line, column=column, advice=_TOO_DEEP_ADVICE)
-    return UnreadableInputError(source, problem, line=first_line + line, column=column, advice=yaml_hint(text, line))
-
-
-def _mask_colons(text: str) -> tuple[str, str]:
-    """Replace the colons that libyaml refuses, as in [fd00::], with a character that is not in the text.
-
-    kubectl's parser accepts a colon inside an unquoted value before a comma, brace or bracket. Return the new text and
-    the character, which is "" if nothing was replaced.
-    """
-    if not _FLOW_COLON.search(text):
-        return text, ""
-    unused = next(character for character in map(chr, range(0xE000, 0xF900)) if character not in text)
-    return _FLOW_COLON.sub(unused, text), unused
+    advice = yaml_hint(text, line)
+    if not advice and (repair := find_repair(text, line)):
+        line, column, _, problem, advice = repair
+    return UnreadableInputError(source, problem, line=first_line + line, column=column, advice=advice)
 
 
 class _Composer:
@@ -148,14 +141,14 @@ class _Composer:
     The limits apply to the whole stream, so the cost is linear in its length.
     """
 
-    def __init__(self, text: str, source: str, first_line: int, max_nodes: int | None) -> None:
+    def __init__(self, text: str, source: str, first_line: int, max_nodes: int | None, budget: AliasBudget) -> None:
         # kubectl adds a missing last line break, too (kubernetes/apimachinery, pkg/util/yaml/decoder.go, LineReader)
-        self._text, self._colon_mask = _mask_colons(text if text.endswith("\n") else text + "\n")
-        self._next_event: Callable[[], Any] = _PARSER(self._text).get_event
+        self._text, self._colon_mask = mask_colons(text if text.endswith("\n") else text + "\n")
+        self._next_event: Callable[[], Any] = PARSER(self._text).get_event
         self._source = source
         self._first_line = first_line
         self._nodes_left = max_nodes
-        self._expansion_left = MAX_ALIAS_EXPANSION + len(text)
+        self._budget, self._expansion_left = budget, budget.left
         self._anchors: dict[str, Node] = {}
         self._open_anchors: set[str] = set()
 
@@ -174,6 +167,7 @@ class _Composer:
             part.closed = self._next_event().explicit
             is_first = False
             yield part
+        self._budget.left = self._expansion_left  # A refused text is never expanded, so it costs nothing.
 
     def _node(self, event: Any, depth: int) -> Node:
         if self._nodes_left is not None:
@@ -204,7 +198,7 @@ class _Composer:
         target = self._anchors[anchor]
         self._expansion_left -= target.size
         if self._expansion_left < 0:
-            raise self._error(event, "the aliases expand to too much text", "use fewer aliases, or split the file")
+            raise self._error(event, "the aliases expand to too much text", "use fewer aliases, or split the input")
         mark = event.start_mark
         node = Node("alias", mark.index, event.end_mark.index, self._first_line + mark.line, mark.column)
         node.target, node.size, node.has_alias = target, target.size, True
