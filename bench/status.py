@@ -44,6 +44,14 @@ def _namespace_of(number: int) -> str:
     return f"team-{number // _PODS_PER_NAMESPACE:03}"
 
 
+def _create_namespace(cluster: Cluster, namespace: str) -> None:
+    """Create a namespace with the key of its ring, so that no pod seems to wait for that."""
+    root = f"/api/v1/namespaces/{namespace}"
+    cluster.administer("POST", "/api/v1/namespaces", {"metadata": {"name": namespace}})
+    cluster.administer("POST", f"{root}/secrets", {"metadata": {"name": "habitat-ring-default-key"}})
+    cluster.wait("the default ServiceAccount", lambda: cluster.administer("GET", f"{root}/serviceaccounts")["items"])
+
+
 def _create_pod(cluster: Cluster, number: int) -> None:
     """Create a pod. Every tenth workload is stuck, and its pods have an Event and an unbound claim.
 
@@ -102,11 +110,7 @@ def main() -> None:
     with plane as cluster, ThreadPoolExecutor(4) as pool:
         for before, size in pairwise((0, *_SIZES)):
             for namespace in map(_namespace_of, range(before, size, _PODS_PER_NAMESPACE)):
-                cluster.administer("POST", "/api/v1/namespaces", {"metadata": {"name": namespace}})
-                accounts = f"/api/v1/namespaces/{namespace}/serviceaccounts"
-                cluster.wait(
-                    "the default ServiceAccount", lambda path=accounts: cluster.administer("GET", path)["items"]
-                )
+                _create_namespace(cluster, namespace)
             list(pool.map(partial(_create_pod, cluster), range(before, size)))
             last = _namespace_of(size - 1)
             rounds = [

@@ -273,8 +273,9 @@ class RingCode(FindingKind, Enum):
         "DataNotVerified",
         Severity.NOTE,
         (
-            "The controller cannot tell whether data was lost. Either the leader has changed while the controller was "
-            "down or blocked, or the leader reports an older position, as after a rollback of its volume."
+            "The controller cannot tell whether data was lost. The leader has changed while the controller was down or "
+            "blocked, it has crashed seconds after a follower was deleted, or it reports an older position, as after a "
+            "rollback of its volume."
         ),
         "Check that the service has its recent writes. If it does, no action is needed.",
         Trait.WARNING_EVENT,
