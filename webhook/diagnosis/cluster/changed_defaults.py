@@ -36,9 +36,8 @@ def moved_group_findings(reads: Reads, pods: Iterable[RingPod]) -> list[Finding]
     installation = reads.get(SETTINGS, "policy", partial(_read_installation, reads.client))
 
     def compare() -> Iterator[Finding]:
-        for raw in stream(
-            reads.client, POD, namespaces, labels=SELECTOR
-        ):  # The report keeps only a few fields of each.
+        # The report keeps only a few fields of each pod.
+        for raw in stream(reads.client, POD, namespaces, labels=SELECTOR):
             members = oldest.get(raw["metadata"].get("uid"))
             if members and (options := _changed_options(raw, namespaces[members[0].namespace], installation)):
                 yield _finding(members, options)
