@@ -10,6 +10,7 @@ from webhook.diagnosis.status.causes import UnreadyReason
 from webhook.diagnosis.status.examine import build_report, managed_keys
 from webhook.diagnosis.status.report import Scope
 from webhook.diagnosis.status.services import Evidence
+from webhook.diagnosis.status.workloads import with_workloads
 from webhook.diagnosis.web.dashboard.events import ControllerEvent
 from webhook.diagnosis.web.dashboard.picture import PageContext, build_picture
 from webhook.rings.core import service
@@ -71,7 +72,7 @@ def picture_of(
         members, ring_services([*members, *former_members]), secrets, Scope(""), Evidence(reasons_by_uid)
     )
     defaults = {"cluster": "https://10.96.0.1:6443", "program": "habitat-webhook", "containers": {}}
-    return build_picture(report, PageContext(**defaults | context), None)
+    return build_picture(with_workloads(report, []), PageContext(**defaults | context), None)
 
 
 def healthy_rings(count: int) -> list[RingPod]:

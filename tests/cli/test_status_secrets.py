@@ -12,8 +12,8 @@ TOKEN = bytes(range(32)).hex()
 USER_TOML = '[database]\nurl = "postgres://shop:hunter2@db/orders"\nmode = "fast s3cr3t"\npin = 471\n'
 
 
-def secret(text, changed_ago=None):
-    metadata = {"name": "own", "uid": "1", "creationTimestamp": ago(5000)}
+def secret(text, changed_ago=None, age=5000):
+    metadata = {"name": "own", "uid": "1", "creationTimestamp": ago(age)}
     metadata["managedFields"] = [{"time": ago(changed_ago), "fieldsV1": {"f:data": {}}}] if changed_ago else []
     return {"metadata": metadata, "data": {"user.toml": base64.b64encode(text.encode()).decode()}}
 
@@ -52,9 +52,42 @@ def test_value_of_a_secret_is_hidden_and_the_rest_of_the_line_stays(api, use, ou
     assert not any(value in shown(api) for value in ("s3cr3t", "hunter2"))
 
 
-@pytest.mark.parametrize("response", [403, 404, 500, "changed"])
+@pytest.mark.parametrize(
+    ("text", "value"),
+    [
+        ('password = "Xy@3k/9Z"  # rotated', "Xy@3k/9Z"),
+        ('db = { password = "p@ss:w0" }', "p@ss:w0"),
+        (r'password = "hun\"t\u0061r2"', 'hun"tar2'),
+    ],
+)
+def test_toml_string_is_hidden_as_the_service_gets_it(api, text, value):
+    failing = pods(ready=False, discovery="none", config_secret="own")
+    api.update({"pods": failing, "secrets/own": secret(text), "log": log(*crashes(3, f"refused {value}"))})
+    assert "  > refused [hidden]\n" in shown(api)
+
+
+def test_output_is_quoted_if_the_pod_has_waited_for_its_secret(api):
+    failing = pods(ready=False, discovery="none", config_secret="own")
+    failing[0]["metadata"]["creationTimestamp"] = ago(400)
+    api.update({"pods": failing, "secrets/own": secret(USER_TOML, age=300), "log": log(*crashes(3, "no s3cr3t"))})
+    assert "  > no [hidden]\n" in shown(api)
+
+
+@pytest.mark.parametrize("response", [403, 404, 500, "changed", "recreated"])
 def test_output_is_not_quoted_if_the_values_that_the_pod_has_are_unknown(api, response):
-    response = secret("corrected = true", changed_ago=10) if response == "changed" else response
+    corrected = {"changed": secret("fixed = true", changed_ago=10), "recreated": secret("fixed = true", age=10)}
+    response = corrected.get(response, response)
     failing = pods(ready=False, discovery="none", config_secret="own")
     api.update({"pods": failing, "secrets/own": response, "log": log(*crashes(3, "unknown keyword hunter2"))})
     assert ("hunter2" in shown(api), "may have values of the Secret own" in shown(api)) == (False, True)
+
+
+@pytest.mark.parametrize("bind", ["db:postgres.default", "db:service/db"])
+def test_password_that_a_provider_exports_is_hidden(api, bind):
+    [consumer], [provider] = pods(ready=False, bind=bind), pods(service="postgres", config_secret="own")
+    provider["metadata"] |= {"name": "db-0", "uid": "db-0", "ownerReferences": []}
+    provider["metadata"]["labels"]["app"] = "db"
+    spec = {"clusterIP": "10.96.0.9", "selector": {"app": "db"}, "ports": [{"port": 5432}]}
+    api["services/db"] = {"metadata": {"name": "db", "namespace": "shop"}, "spec": spec}
+    api.update({"pods": [consumer, provider], "secrets/own": secret(USER_TOML), "log": log(*crashes(3, "no hunter2"))})
+    assert ("  > no [hidden]\n" in shown(api), "hunter2" in shown(api)) == (True, False)

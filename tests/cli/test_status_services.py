@@ -467,3 +467,10 @@ def test_number_of_pods_that_differs_from_the_members_is_named(count, ending, ap
         pod["spec"]["containers"][0]["env"].append({"name": "CLUSTER_SIZE", "value": "3"})
     message = findings(api, GroupSummary(), pods=members).get("MemberCountDiffers", {"message": ""})["message"]
     assert (message.endswith(ending), f" has {count} pod" in message) == (True, bool(ending))
+
+
+def test_workloads_of_one_group_that_crash_alike_each_get_their_own_advice(api):
+    api.update(pods=pods(2, ready=False), log=log(*crashes(3)))
+    api["pods"][1]["metadata"]["ownerReferences"][0] |= {"name": "cache-5d8", "uid": "cache"}
+    shown = api.run("status").stdout
+    assert all(f"rollout undo deployment/{name}" in shown for name in ("redis", "cache"))

@@ -81,18 +81,11 @@ def secret(changed_ago):
 
 
 @pytest.mark.parametrize(
-    ("changed_ago", "image", "steps"),
-    [
-        (300, "core/redis:7", [RESTART]),
-        (300, "core/redis:8", [RESTART, UNDO]),
-        (2000, "core/redis:8", [UNDO, RESTART]),
-        (None, "core/redis:7", [UNDO, RESTART]),
-    ],
+    ("changed_ago", "steps"), [(300, [RESTART, UNDO]), (2000, [UNDO, RESTART]), (None, [UNDO, RESTART])]
 )
-def test_rollback_is_not_advised_for_a_changed_secret(api, changed_ago, image, steps):
+def test_secret_that_has_changed_since_a_pod_worked_comes_before_the_rollback(api, changed_ago, steps):
     response = secret(changed_ago) if changed_ago else 403
-    group = old_and_new(image, config_secret="own")
-    group[0]["spec"]["containers"][0]["image"] = "core/redis:7"
+    group = old_and_new("core/redis:8", config_secret="own")
     api.update({"pods": group, "secrets/own": response, "redis-1/log": log(*crashes(3))})
     [finding] = all_findings(api, "ServiceCrashLoop")
     assert re.findall(f"{RESTART}|{UNDO}", finding["advice"]) == steps

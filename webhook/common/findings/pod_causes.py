@@ -38,8 +38,9 @@ class Cause(FindingKind, Enum):
         Severity.ERROR,
         "The service starts only when all that it binds to is available.",
         (
-            "Start the provider, in the same ring if the bind names a group, or set habitat.sh/binding-mode: relaxed. "
-            "If the provider runs, check that the controller runs and can reach both pods."
+            "Check the provider's name in habitat.sh/bind. Start the provider, in the same ring if the bind names a "
+            "group. If it runs, check that the controller runs and can reach both pods. If the service works without "
+            "it, set habitat.sh/binding-mode: relaxed."
         ),
     )
     NO_QUORUM = (
@@ -138,9 +139,11 @@ class Cause(FindingKind, Enum):
         "The service runs, but the injected startup probe does not pass, so the pod does not become Ready.",
         (
             "If the service listens on 127.0.0.1, configure it to listen on all addresses, because no client can reach "
-            "it either. If it has another port, set habitat.sh/ready-port to that. If it has no port, remove the "
-            "container's ports, or set none."
+            "it either. If it listens on another port, correct its configuration, or else change the containerPort, "
+            "the Service's targetPort, and habitat.sh/ready-port together. If it has no port, set "
+            "habitat.sh/ready-port: none."
         ),
+        Trait.REPLACES_PODS,
     )
     PORT_TAKEN = (
         "PortTaken",

@@ -32,6 +32,7 @@ _FAILED_SECONDS = 300.0
 """A failed pod is reported for this long. Its owner may no longer want a replacement, but never deletes it."""
 
 _READ_LOG = "Read the service's lines in the log: kubectl logs POD -c CONTAINER."
+_HEALTH_ADVICE = "Correct what the health-check hook reports, or the hook itself if the service works."
 _KILLED_ADVICE = (
     "The kernel may have killed the service at the container's memory limit, which it shares with the Supervisor. "
     "Raise resources.limits.memory."
@@ -94,7 +95,11 @@ class FailureExaminer:
         finding = replace(finding, container_log=_excerpt(first, output))
         if architecture.shows_wrong_architecture(output, quotes.lines if quotes else ()):
             return replace(finding, advice=architecture.ADVICE)
-        return replace(finding, health_check=self._health_excerpt(pods)) if reason.cause is Cause.NOT_READY else finding
+        if reason.cause is Cause.STARTUP_PROBE and not reason.advice:
+            return replace(finding, advice=f"{reason.cause.advice} {self._undo(pods)}")
+        if reason.cause is Cause.NOT_READY and (health_check := self._health_excerpt(pods)):
+            return replace(finding, advice=f"{_HEALTH_ADVICE} {self._undo(pods)}", health_check=health_check)
+        return finding
 
     def _log(self, pod: RingPod) -> ServiceLog:
         return self._evidence.logs.get(pod.uid, ServiceLog())
@@ -154,15 +159,16 @@ class FailureExaminer:
     def _crash_loop_findings(
         self, group: str, pods: Sequence[RingPod], reported: CrashingPods | None
     ) -> Iterator[Finding]:
-        """Yield one finding for each way in which the services have last exited, and one for the pods without a log."""
-        pods_by_exit: dict[Crash | None, list[RingPod]] = defaultdict(list)
+        """Yield one finding for each workload and each last exit of its service, and one for the pods without a log."""
+        pods_by_exit: dict[tuple[Crash | None, Workload | None], list[RingPod]] = defaultdict(list)
         for pod in pods:
-            pods_by_exit[self._last_exit(pod)].append(pod)
+            last = self._last_exit(pod)
+            pods_by_exit[last, pod.workload if last else None].append(pod)
         is_sample = reported and reported.pods.count > len(reported.pods.first)
         unnamed = max(reported.pods.count - len(pods), 0) if reported and is_sample else 0
         if unnamed:
-            pods_by_exit.setdefault(None, [])
-        for last, alike in pods_by_exit.items():
+            pods_by_exit.setdefault((None, None), [])
+        for (last, _), alike in pods_by_exit.items():
             names = NameSample(len(alike) + (0 if last else unnamed), tuple(map(self._name, alike[:_MAX_NAMED_PODS])))
             # The controller reports only the highest count of the group.
             highest = reported.crashes if reported and len(pods_by_exit) == 1 else 0

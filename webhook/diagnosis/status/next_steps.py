@@ -51,4 +51,4 @@ def undo_advice(failing: Sequence[RingPod], siblings: Sequence[RingPod], evidenc
     if not changed:
         return f"{roll_back}. If the {join_names(list(map(str, used)))} is the cause, correct it. {renew}"
     correct = f"The {join_names(list(map(str, changed)))} has changed, which no rollback undoes, so correct it. {renew}"
-    return f"{correct}. {roll_back}" if any(other.image != pod.image for other in working) else correct
+    return f"{correct}. {roll_back}"

@@ -1,18 +1,23 @@
 """Keep the values of Secrets out of the output that findings quote, because pipelines store what a command prints.
 
 A program that cannot parse its configuration often repeats a part of it. So each value of the pod's Secrets is hidden,
-and so is each word of a value. If those values are not known, nothing is quoted.
+and so is each word of a value. The same holds for the configuration of the providers of its binds, which may export a
+password. If those values are not known, nothing is quoted.
 """
 
 import re
+import tomllib
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from itertools import groupby
-from typing import Any
+from typing import Any, NamedTuple
 
 from webhook.common.findings.model import Finding, LogExcerpt
 from webhook.common.text import escape_controls, join_names
 from webhook.diagnosis.status.safeguards import Safeguards
+from webhook.diagnosis.status.services import BindTarget
 from webhook.diagnosis.variables import read_values
 from webhook.rings.configuration.sources import SourceVersion
 from webhook.rings.core.pods import RingPod
@@ -40,14 +45,20 @@ class SecretValues:
 
     texts: frozenset[str]
     changed_at: float
-    """When its content was last changed, or 0 if it is the original."""
+    is_original: bool
+    """Whether it still has its first content. It may have replaced another Secret of the same name."""
 
     @classmethod
     def read(cls, raw: Mapping[str, Any]) -> SecretValues:
         texts = (text for value in read_values("Secret", raw).values() for text in _parts(value or ""))
         version = SourceVersion.read("Secret", raw)
         kept = frozenset(escape_controls(text) for text in texts if len(text) >= _MIN_LENGTH)
-        return cls(kept, 0.0 if version.is_original else version.changed_at)
+        return cls(kept, version.changed_at, version.is_original)
+
+    def are_those_of(self, pod: RingPod, guards: Safeguards) -> bool:
+        """Return whether the pod has seen no other values. It may have waited for a Secret that is newer than it."""
+        has_waited = self.is_original and not guards.restarts and self.changed_at <= (pod.running_since or 0.0)
+        return has_waited or self.changed_at <= pod.created
 
 
 Secrets = Mapping[tuple[str, str], SecretValues | None]
@@ -61,17 +72,64 @@ def _parts(value: str) -> Iterator[str]:
         if len(lines) == 1 or not _WITHOUT_VALUE.match(line):
             text = line[setting.end() :] if (setting := _SETTING.match(line)) else line
             yield from (line.strip(), text.strip("\"' \t"), *_SEPARATORS.split(text))
+    with suppress(tomllib.TOMLDecodeError, RecursionError):
+        yield from _strings(tomllib.loads(value))
 
 
-def quoted_pods(findings: Iterable[Finding]) -> set[str]:
-    """Return the full names of the pods whose output some findings quote."""
-    return {excerpt.pod for finding in findings for _, excerpt in _outputs(finding)}
+def _strings(value: object) -> Iterator[str]:
+    """Yield the lines of each string in a TOML value as the service gets them, without quotes and escapes."""
+    if isinstance(value, str):
+        yield from value.splitlines()
+    elif isinstance(value, dict | list):
+        for item in value.values() if isinstance(value, dict) else value:
+            yield from _strings(item)
 
 
-def redacted(finding: Finding, pods: Mapping[str, tuple[RingPod, Safeguards]], secrets: Secrets) -> Finding:
-    """Return a finding that is safe to print. `pods` is keyed by their full names."""
+class Use(NamedTuple):
+    """A Secret, and the pod that reads it."""
+
+    name: str
+    pod: RingPod
+    guards: Safeguards
+
+    @property
+    def key(self) -> tuple[str, str]:
+        return self.pod.namespace, self.name
+
+    @property
+    def is_required(self) -> bool:
+        return self.name in (*self.guards.required_secrets, self.pod.config.secret, self.pod.config.files)
+
+
+def secrets_in_quotes(
+    findings: Iterable[Finding],
+    pods: Mapping[str, tuple[RingPod, Safeguards]],
+    targets: Mapping[tuple[str, str], BindTarget | None],
+) -> dict[str, list[Use]]:
+    """Return the Secrets that each quoted pod may print. It and `pods` are keyed by the full names of pods."""
+    rings = defaultdict(list)
+    for pod, guards in pods.values():
+        if pod.ring and guards.config_secrets:
+            rings[pod.ring].append((pod, guards))
+    uses = {}
+    for quoted in {excerpt.pod for finding in findings for _, excerpt in _outputs(finding)}:
+        pod, guards = pods[quoted]
+        found = (targets.get((bind.namespace, bind.service)) for bind in pod.service_binds)
+        services = [target.service for target in found if target and target.service]
+        uses[quoted] = [Use(name, pod, guards) for name in guards.secrets] + [
+            Use(name, other, its_guards)
+            for other, its_guards in (rings[pod.ring] if pod.ring and (services or guards.bound_groups) else ())
+            if other.service_group in guards.bound_groups
+            or any(service.may_lead_to(other.namespace, other.selectable) for service in services)
+            for name in its_guards.config_secrets
+        ]
+    return uses
+
+
+def redacted(finding: Finding, uses: Mapping[str, Iterable[Use]], secrets: Secrets) -> Finding:
+    """Return a finding that is safe to print. `uses` is from `secrets_in_quotes`."""
     changes: dict[str, Any] = {
-        field: replace(excerpt, lines=_safe_lines(excerpt.lines, *pods[excerpt.pod], secrets))
+        field: replace(excerpt, lines=_safe_lines(excerpt.lines, uses[excerpt.pod], secrets))
         for field, excerpt in _outputs(finding)
     }
     return replace(finding, **changes)
@@ -81,18 +139,17 @@ def _outputs(finding: Finding) -> Iterator[tuple[str, LogExcerpt]]:
     return ((field, each) for field in _EXCERPTS if (each := getattr(finding, field)) and each.may_have_secrets)
 
 
-def _safe_lines(lines: Iterable[str], pod: RingPod, guards: Safeguards, secrets: Secrets) -> tuple[str, ...]:
-    unknown, texts = [], set[str]()
-    for name in sorted(guards.secrets):
-        values = secrets.get((pod.namespace, name))
-        is_needed = name in guards.required_secrets or name in (pod.config.secret, pod.config.files)
-        if values and values.changed_at <= pod.created:
+def _safe_lines(lines: Iterable[str], uses: Iterable[Use], secrets: Secrets) -> tuple[str, ...]:
+    unknown, texts = set[str](), set[str]()
+    for use in uses:
+        values = secrets.get(use.key)
+        if values and values.are_those_of(use.pod, use.guards):
             texts |= values.texts
-        elif values or is_needed or (pod.namespace, name) not in secrets:
-            unknown.append(name)
+        elif values or use.is_required or use.key not in secrets:
+            unknown.add(use.name)
     if unknown:
         reason = "which you may not read, or which has changed"
-        return (f"(not shown, because it may have values of the Secret {join_names(unknown)}, {reason})",)
+        return (f"(not shown, because it may have values of the Secret {join_names(sorted(unknown))}, {reason})",)
     return tuple(_hide(line, texts) for line in lines)
 
 

@@ -45,7 +45,14 @@ PROBE_GRACE_SECONDS = 2.0 * OPTIONAL_PORT_SECONDS
 """How long after the service's start a failing startup probe becomes an error."""
 
 _RUNNING_BUT_UNREADY = UnreadyReason(Cause.NOT_READY, "the Supervisor runs, but the pod is not ready")
-_NOT_SCHEDULED = UnreadyReason(Cause.NOT_READY, "the pod is not scheduled to a node")
+_NOT_SCHEDULED = UnreadyReason(
+    Cause.NOT_READY,
+    "the pod is not scheduled to a node",
+    advice=(
+        "Change what the scheduler names: lower the pod's resources.requests, correct its node selector, affinity, "
+        "tolerations, or claims, or add a node that fits."
+    ),
+)
 _NO_SUPERVISOR = UnreadyReason(Cause.NO_HABITAT, "the container's log has no line from a Supervisor")
 
 INIT_RUNS = UnreadyReason(Cause.NOT_READY, "the init hook has not finished, so the service has not started")

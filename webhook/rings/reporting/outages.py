@@ -129,7 +129,8 @@ def find_outages(
         if outage := _find_outage(members, record, summary, start, now):
             yield replace(outage, replaced=replaced)
         elif is_prompt and (leader := _failed_alone(members, record)):
-            yield Outage(Symptom.LEADER_NOT_READY, [leader])
+            successor = _successor(Symptom.LEADER_NOT_READY, members, record)
+            yield Outage(Symptom.LEADER_NOT_READY, [leader], successor=successor)
 
 
 def _failed_alone(members: Sequence[RingPod], record: Record) -> RingPod | None:
