@@ -77,6 +77,7 @@ def main() -> None:
             wait.until(lambda _: driver.find_elements(By.CSS_SELECTOR, "#result .new"))
             Select(driver.find_element(By.ID, "examples")).select_by_value("leader")
             wait.until(lambda _: driver.find_elements(*_INJECTED_LINE))[0].click()
+        resize(driver, 1440, 1130)
         feed = Feed()
         feed.publish(busy_cluster())
         with screenshot_of(driver, create_dashboard_app(feed, webhook.send, budget), "dashboard.png") as wait:

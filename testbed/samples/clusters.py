@@ -2,19 +2,20 @@
 
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 from testbed.samples.ring_pods import NOW, a_ring_pod
 from webhook.common.findings.pod_causes import Cause
 from webhook.diagnosis.status.causes import UnreadyReason
 from webhook.diagnosis.status.examine import build_report, managed_keys
-from webhook.diagnosis.status.report import Scope
+from webhook.diagnosis.status.report import RolloutState, Scope
 from webhook.diagnosis.status.services import Evidence
 from webhook.diagnosis.status.workloads import with_workloads
 from webhook.diagnosis.web.dashboard.events import ControllerEvent
 from webhook.diagnosis.web.dashboard.picture import PageContext, build_picture
 from webhook.rings.core import service
-from webhook.rings.core.pods import RingPod
+from webhook.rings.core.pods import Owner, RingPod
 from webhook.rings.reporting.health import RingHealth
 from webhook.rings.reporting.health_json import to_text
 
@@ -30,7 +31,7 @@ def sample_ring(
     """
     names = [f"{name}-{i}" for name, size in groups.items() for i in range(size)]
     addresses = [f"10.{len(namespace)}.{i // 250}.{i % 250 + 1}" for i in range(len(names))]
-    return [
+    pods = (
         a_ring_pod(
             name,
             addresses[i],
@@ -46,7 +47,12 @@ def sample_ring(
             labels={"habitat.sh/leader": "true"} if leads and name.endswith("-0") else {},
         )
         for i, name in enumerate(names)
-    ]
+    )
+    return [replace(pod, owner=_stateful_set(pod.name.rpartition("-")[0])) for pod in pods]
+
+
+def _stateful_set(name: str) -> Owner:
+    return Owner(api_version="apps/v1", kind="StatefulSet", name=name, uid=name)
 
 
 def ring_services(members: Iterable[RingPod]) -> list[dict[str, Any]]:
@@ -72,7 +78,11 @@ def picture_of(
         members, ring_services([*members, *former_members]), secrets, Scope(""), Evidence(reasons_by_uid)
     )
     defaults = {"cluster": "https://10.96.0.1:6443", "program": "habitat-webhook", "containers": {}}
-    return build_picture(with_workloads(report, []), PageContext(**defaults | context), None)
+    workloads = tuple(
+        replace(each, package=f"acme/{each.workload.name}", releases=("1.4.0",), rollout=RolloutState.COMPLETE)
+        for each in with_workloads(report, []).workloads
+    )
+    return build_picture(replace(report, workloads=workloads), PageContext(**defaults | context), None)
 
 
 def healthy_rings(count: int) -> list[RingPod]:

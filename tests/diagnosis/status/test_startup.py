@@ -186,7 +186,8 @@ REASONS = [
 @pytest.mark.parametrize(("raw", "cause", "message"), REASONS)
 def test_status_of_a_pod_says_why_it_is_not_ready(raw: dict[str, Any], cause: Cause, message: str) -> None:
     reason = explain_pod(raw)
-    assert reason and (reason.cause, reason.message) == (cause, message)
+    assert reason
+    assert (reason.cause, reason.message) == (cause, message)
 
 
 @pytest.mark.parametrize(

@@ -108,6 +108,13 @@ def test_dashboard_opens_problems_filters_and_sums_up(page: Page, feed: Feed) ->
     page.until(lambda: page.texts("#headline") == ["No ring yet in any namespace"])
 
 
+def test_dashboard_begins_with_the_workloads_that_have_no_ready_pod(page: Page, feed: Feed) -> None:
+    feed.publish(picture_of(sample_ring(api=1, web=2, broken=2)))
+    page.until(lambda: page.texts("#headline") == ["1 workload without a Ready pod"])
+    assert page.texts("#workloads td:nth-child(2)") == ["statefulset/web", "statefulset/api"]
+    assert page.texts("#workloads .wrong") == ["0/2"]
+
+
 def test_dashboard_does_not_count_a_ring_without_pods_as_healthy(page: Page, feed: Feed) -> None:
     pods = healthy_rings(3)
     feed.publish(picture_of(pods[:6], former_members=pods[6:]))
