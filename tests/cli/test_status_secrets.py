@@ -91,3 +91,11 @@ def test_password_that_a_provider_exports_is_hidden(api, bind):
     api["services/db"] = {"metadata": {"name": "db", "namespace": "shop"}, "spec": spec}
     api.update({"pods": [consumer, provider], "secrets/own": secret(USER_TOML), "log": log(*crashes(3, "no hunter2"))})
     assert ("  > no [hidden]\n" in shown(api), "hunter2" in shown(api)) == (True, False)
+
+
+@pytest.mark.parametrize("bind", ["db:postgres.default", "db:service/db"])
+def test_output_is_not_quoted_after_the_last_pod_of_a_provider_is_gone(api, bind):
+    spec = {"clusterIP": "10.96.0.9", "selector": {"app": "db"}, "ports": [{"port": 5432}]}
+    api["services/db"] = {"metadata": {"name": "db", "namespace": "shop"}, "spec": spec}
+    api.update({"pods": pods(ready=False, bind=bind), "endpointslices": [], "log": log(*crashes(3, "no hunter2"))})
+    assert ("hunter2" in shown(api), "which has no pods" in shown(api)) == (False, True)

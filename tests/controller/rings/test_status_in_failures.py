@@ -95,7 +95,7 @@ def test_lost_node_of_the_leader_is_named_until_it_is_back(start, failure):
     assert "evicts its pods at about" in watched.lines()[1]
     errors |= watched.run(300)
     assert watched.codes() == ["NodeLost"]
-    assert watched.lines()[2].endswith(f"kubectl delete pod {name} -n apps --force")
+    assert watched.lines()[1].endswith(f"kubectl delete pod {name} -n apps --force")
     assert errors.keys() <= {"NodeLost", "NoAnswer", "ElectionHeld", "NoLeader"}
     [event] = watched.warnings()
     assert (event.reason, f"node {node} does not answer" in event.note) == ("NodeLost", True)

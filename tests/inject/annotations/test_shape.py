@@ -118,3 +118,9 @@ def test_template_without_annotations_is_not_checked() -> None:
     text = DEPLOYMENT.replace("habitat.sh/service: redis", "note: 5")
     result = inject(text)
     assert (result.exit_code, result.stdout) == (0, text)
+
+
+@pytest.mark.parametrize("labels", ["app:web", {"app:web": None}])
+def test_missing_space_after_a_colon_is_named(labels):
+    [problem] = type_problems({"metadata": {"labels": labels}, "spec": template()["spec"]}, "")
+    assert problem.allowed.endswith("add a space after the colon")

@@ -216,7 +216,7 @@ class _Converter:
     def _convert_bind(self, index: int, bind: Any) -> str:
         path = f"spec.service.bind[{index}]"
         if (problem := type_problem(bind, dict, self.parsed.actual_path(path))) is not None:
-            self.parsed.problems.append(problem)
+            self.parsed.problems.append(replace(problem, allowed="set name, service and group as its fields"))
             return ""
         for field in bind:
             if field not in _GROUP_BIND_FIELDS:

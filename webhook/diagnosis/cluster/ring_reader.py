@@ -110,7 +110,7 @@ class RingReader:
         about_workloads = (*self._reach.unwatched(pods), *failed_creates, *refusals.followers, *next_pods)
         report = replace(report, workload_findings=(*report.workload_findings, *about_workloads))
         report = with_workloads(with_lockouts(report, self._reach.lockouts(pods)), workloads)
-        return replace(self._with_details(report, objects.pods, evidence), unchecked=reads.unchecked)
+        return replace(self._with_details(report, objects.pods, evidence, scope), unchecked=reads.unchecked)
 
     def _workloads(self) -> list[WorkloadObject]:
         def fetch(resource: Resource) -> list[WorkloadObject]:
@@ -135,13 +135,17 @@ class RingReader:
         names = {self.scope.namespace} if self.scope.namespace else used
         return [*injection_off_findings(self.reads, names), *moved_group_findings(self.reads, pods)]
 
-    def _with_details(self, report: RingReport, observed: Sequence[ObservedPod], evidence: Evidence) -> RingReport:
+    def _with_details(
+        self, report: RingReport, observed: Sequence[ObservedPod], evidence: Evidence, scope: Scope
+    ) -> RingReport:
         """Add what only the pods that findings name are worth reading, and hide the values of their Secrets."""
         pods = {full_name(pod): (pod, guards) for pod, _, guards in observed if guards}
         policies = self.reads.by_namespace(NETWORK_POLICY, network_policies.namespaces(report.all_findings), dict)
         report = report.with_findings(lambda finding: network_policies.with_policy_names(finding, pods, policies))
         report = with_listening_ports(self.reads, report, pods)
-        uses = redaction.secrets_in_quotes(report.all_findings, pods, evidence.bound_services)
+        targets, partial_rings = evidence.bound_services, scope.rings_with_pods_elsewhere
+        report = report.with_findings(lambda each: redaction.without_lost_exports(each, pods, targets, partial_rings))
+        uses = redaction.secrets_in_quotes(report.all_findings, pods, targets)
         names = (use.key for each in uses.values() for use in each)
         secrets = self.reads.find(SECRET, names, redaction.SecretValues.read)
         return report.with_findings(lambda finding: with_names(redaction.redacted(finding, uses, secrets), pods))

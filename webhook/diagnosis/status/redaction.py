@@ -8,13 +8,14 @@ password. If those values are not known, nothing is quoted.
 import re
 import tomllib
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from itertools import groupby
 from typing import Any, NamedTuple
 
 from webhook.common.findings.model import Finding, LogExcerpt
+from webhook.common.names.rings import Ring
 from webhook.common.text import escape_controls, join_names
 from webhook.diagnosis.status.safeguards import Safeguards
 from webhook.diagnosis.status.services import BindTarget
@@ -24,6 +25,7 @@ from webhook.rings.core.pods import RingPod
 
 _HIDDEN = "[hidden]"
 _EXCERPTS = ("log", "health_check", "container_log", "kubernetes")
+_SERVICE_EXCERPTS = ("log", "health_check")
 
 _MIN_LENGTH = 3
 _MIN_LENGTH_WITHIN_WORDS = 6
@@ -124,6 +126,37 @@ def secrets_in_quotes(
             for name in its_guards.config_secrets
         ]
     return uses
+
+
+def without_lost_exports(
+    finding: Finding,
+    pods: Mapping[str, tuple[RingPod, Safeguards]],
+    targets: Mapping[tuple[str, str], BindTarget | None],
+    partial_rings: Collection[Ring],
+) -> Finding:
+    """Withhold the output of a service whose provider has no pods, because only those name the provider's Secrets."""
+    changes: dict[str, Any] = {}
+    for field, excerpt in _outputs(finding):
+        pod, guards = pods[excerpt.pod]
+        if field not in _SERVICE_EXCERPTS or not (guards.bound_groups or pod.service_binds):
+            continue
+        members = [other for other, _ in pods.values() if other.ring == pod.ring]
+        groups = guards.bound_groups - {other.service_group for other in members}
+        lost = set() if pod.ring in partial_rings else set(groups)
+        for bind in pod.service_binds:
+            if (target := targets.get((bind.namespace, bind.service))) and _has_no_pods(target, members):
+                lost.add(bind.service)
+        if lost:
+            names = join_names(sorted(lost))
+            line = f"(not shown, because it may have a password of the provider {names}, which has no pods)"
+            changes[field] = replace(excerpt, lines=(line,), may_have_secrets=False)
+    return replace(finding, **changes)
+
+
+def _has_no_pods(target: BindTarget, members: Iterable[RingPod]) -> bool:
+    if not (service := target.service):
+        return True
+    return target.is_empty and not any(service.may_lead_to(pod.namespace, pod.selectable) for pod in members)
 
 
 def redacted(finding: Finding, uses: Mapping[str, Iterable[Use]], secrets: Secrets) -> Finding:
