@@ -98,7 +98,12 @@ def test_frozen_leader_is_replaced_and_follows_after_the_thaw(members: list[Memb
     a, b, c = members
     populate_leader_first(members)
     client = a.session()
-    with disks.frozen(a.data if layer == "file system" else disk(a)):
+    # The run hook reads these files every few seconds, and hangs with the device if the kernel has evicted them.
+    with (
+        disks.cached(a.data / "pgdata/postgresql.auto.conf"),
+        disks.cached(a.data / "group-size"),
+        disks.frozen(a.data if layer == "file system" else disk(a)),
+    ):
         client.pgconn.send_query(b"INSERT INTO rows VALUES ('never acknowledged')")
         a.wait_for_health(2, STALLED)
         a.tell(b, members)
