@@ -288,7 +288,7 @@ def test_leader_that_fails_alone_gets_the_switchover_that_works(follower, ending
     ],
     ids=["stalled", "changes its role", "rollout", "restarted", "deleted"],
 )
-def test_person_is_told_at_once_about_a_leader_that_has_failed_alone(leader, follower, led_for, count):
+def test_status_reports_at_once_a_leader_that_has_failed_alone(leader, follower, led_for, count):
     pods = [numbered_pod(n, has_leader_topology=True, **f) for n, f in enumerate([LEADS | FAILED | leader, follower])]
     copy = replace(COPY, since=NOW - led_for)
     record = replace(REPLICAS, leader=copy, in_sync=(copy, Copy.of(pods[1], "", 0, NOW - 3600)), phase=Phase.LEADING)

@@ -76,9 +76,9 @@ class FailureExaminer:
 
     def _unready_finding(self, reason: UnreadyReason, pods: Sequence[RingPod]) -> Finding:
         message, first = f"{join_names([self._name(pod) for pod in pods])}: {reason.message}", pods[0]
-        said = self._evidence.quotes.get(first.uid, ())
+        statements = self._evidence.quotes.get(first.uid, ())
         quotes = _excerpt(
-            first, [quote.text for quote in said], may_have_secrets=any(quote.has_output for quote in said)
+            first, [quote.text for quote in statements], may_have_secrets=any(quote.has_output for quote in statements)
         )
         finding = Finding(reason.cause, message, tuple(map(full_name, pods)), advice=reason.advice, kubernetes=quotes)
         if reason.cause is Cause.OTHER_CONTAINER and reason.container:
