@@ -12,7 +12,7 @@ _COMMAND = re.compile(r"(?:kubectl|habitat-webhook) [\w /=-]+")
 _LOOK_AGAIN = "habitat-webhook status"
 _READS = re.compile(r"kubectl (?:-n \S+ )?(?:describe|get|logs|top)|habitat-webhook (?:status|check)")
 _WITH_KUBELET, _WITHOUT_KUBELET = re.compile(r"If the kubelet responds,[^.]*"), re.compile(r"If it does not,[^.]*")
-_AFTER_RELEASE = re.compile(r"If a new release is the cause,[^.]*")
+_AFTER_RELEASE = re.compile(r"If a new release (?:or another edit of the pod template )?is the cause,[^.]*")
 _NEEDS_NODE_OFF = re.compile(r" is (?:powered )?off")
 
 

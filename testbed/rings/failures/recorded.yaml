@@ -75,12 +75,12 @@ Supervisors of the node hang for 120 s:
 Supervisor is slow for 60 s:
   Redis, 3 pods: {seconds: 0, promised: 15}
   Redis, 5 pods: {seconds: 0, promised: 32}
-  PostgreSQL, 3 pods: {seconds: 50, promised: 10, during: [ElectionOpen, NotServing, SlowResponse], reported_after: 5, commands: {NotServing switchover: 11}}
-  PostgreSQL, 5 pods: {seconds: 51, before: [SynchronousPodsTogether], during: [ElectionOpen, NotServing, SlowResponse], reported_after: 4, commands: {NotServing switchover: 7}}
-  own package, 3 pods: {seconds: 50, promised: 16, during: [ElectionOpen, NotServing, SlowResponse], reported_after: 5, commands: {NotServing switchover: 10}}
-  own package, 5 pods: {seconds: 50, promised: 32, during: [ElectionOpen, NotServing, SlowResponse], reported_after: 4, commands: {NotServing switchover: 7}}
-  stateless, 3 pods: {seconds: 18, promised: 16, during: [ElectionOpen, SlowResponse], reported_after: 5}
-  stateless, 5 pods: {seconds: 18, promised: 32, during: [ElectionOpen, SlowResponse], reported_after: 4}
+  PostgreSQL, 3 pods: {seconds: 50, promised: 10, during: [ElectionOpen, NotServing, SlowResponse], reported_after: 5, commands: {NotServing switchover: 46}, reason: 'status reports the leader after 5 s, so a person runs the command earlier. Writes resume at the same time as before.'}
+  PostgreSQL, 5 pods: {seconds: 51, before: [SynchronousPodsTogether], during: [ElectionOpen, NotServing, SlowResponse], reported_after: 4, commands: {NotServing switchover: 47}, reason: 'status reports the leader after 5 s, so a person runs the command earlier. Writes resume at the same time as before.'}
+  own package, 3 pods: {seconds: 50, promised: 16, during: [ElectionOpen, NotServing, SlowResponse], reported_after: 5, commands: {NotServing switchover: 46}, reason: 'status reports the leader after 5 s, so a person runs the command earlier. Writes resume at the same time as before.'}
+  own package, 5 pods: {seconds: 50, promised: 32, during: [ElectionOpen, NotServing, SlowResponse], reported_after: 4, commands: {NotServing switchover: 46}, reason: 'status reports the leader after 5 s, so a person runs the command earlier. Writes resume at the same time as before.'}
+  stateless, 3 pods: {seconds: 18, promised: 16, during: [ElectionOpen, NotServing, SlowResponse], reported_after: 5, commands: {NotServing switchover: 13}}
+  stateless, 5 pods: {seconds: 18, promised: 32, during: [ElectionOpen, NotServing, SlowResponse], reported_after: 4, commands: {NotServing switchover: 16}}
 Supervisor hangs, and its node dies after 200 s:
   Redis, 3 pods: {seconds: 5, promised: 15, during: [SlowResponse], reported_after: 4}
   Redis, 5 pods: {seconds: 4, promised: 32, during: [SlowResponse], reported_after: 4}
@@ -91,21 +91,21 @@ Supervisor hangs, and its node dies after 200 s:
   stateless, 3 pods: {seconds: 40, promised: 16, during: [ElectionHeld, SlowResponse, WaitingForLeader], reported_after: 4}
   stateless, 5 pods: {seconds: 70, promised: 32, during: [ElectionHeld, NodeLost, SlowResponse, WaitingForLeader], reported_after: 4, reason: 'The model has got the chart''s times for the Lease, which shifts its random delays'}
 volume refuses writes:
-  Redis, 3 pods: {seconds: 600, promised: 15, during: [NotServing], reported_after: 45, commands: {NotServing switchover: 6}, reason: 'Redis from `new` no longer has leader-unhealthy-after, which lost acknowledged writes. It pauses until the switchover that status prints.'}
-  Redis, 5 pods: {seconds: 600, promised: 32, during: [NotServing], reported_after: 45, commands: {NotServing switchover: 5}, reason: 'Redis from `new` no longer has leader-unhealthy-after, which lost acknowledged writes. It pauses until the switchover that status prints.'}
+  Redis, 3 pods: {seconds: 600, promised: 15, during: [NotServing], reported_after: 5, commands: {NotServing switchover: 5}, reason: 'Redis from `new` no longer has leader-unhealthy-after, which lost acknowledged writes. It pauses until the switchover that status prints.'}
+  Redis, 5 pods: {seconds: 600, promised: 32, during: [NotServing], reported_after: 5, commands: {NotServing switchover: 7}, reason: 'Redis from `new` no longer has leader-unhealthy-after, which lost acknowledged writes. It pauses until the switchover that status prints.'}
   PostgreSQL, 3 pods: {seconds: 6, promised: 10}
   PostgreSQL, 5 pods: {seconds: 6, before: [SynchronousPodsTogether]}
-  own package, 3 pods: {seconds: 600, promised: 16, during: [NotServing], reported_after: 45, commands: {NotServing switchover: 3}}
-  own package, 5 pods: {seconds: 600, promised: 32, during: [NotServing], reported_after: 45, commands: {NotServing switchover: 3}}
+  own package, 3 pods: {seconds: 600, promised: 16, during: [NotServing], reported_after: 5, commands: {NotServing switchover: 3}}
+  own package, 5 pods: {seconds: 600, promised: 32, during: [NotServing], reported_after: 5, commands: {NotServing switchover: 3}}
   stateless, 3 pods: {seconds: 0, promised: 16}
   stateless, 5 pods: {seconds: 0, promised: 32}
 volume freezes:
-  Redis, 3 pods: {seconds: 600, promised: 15, during: [NotServing], reported_after: 45, commands: {NotServing switchover: 6}, reason: 'Redis from `new` no longer has leader-unhealthy-after, which lost acknowledged writes. It pauses until the switchover that status prints.'}
-  Redis, 5 pods: {seconds: 600, promised: 32, during: [NotServing], reported_after: 45, commands: {NotServing switchover: 5}, reason: 'Redis from `new` no longer has leader-unhealthy-after, which lost acknowledged writes. It pauses until the switchover that status prints.'}
-  PostgreSQL, 3 pods: {seconds: 48, promised: 10}
-  PostgreSQL, 5 pods: {seconds: 48, before: [SynchronousPodsTogether]}
-  own package, 3 pods: {seconds: 600, promised: 16, during: [NotServing], reported_after: 45, commands: {NotServing switchover: 3}}
-  own package, 5 pods: {seconds: 600, promised: 32, during: [NotServing], reported_after: 45, commands: {NotServing switchover: 3}}
+  Redis, 3 pods: {seconds: 600, promised: 15, during: [NotServing], reported_after: 5, commands: {NotServing switchover: 5}, reason: 'Redis from `new` no longer has leader-unhealthy-after, which lost acknowledged writes. It pauses until the switchover that status prints.'}
+  Redis, 5 pods: {seconds: 600, promised: 32, during: [NotServing], reported_after: 5, commands: {NotServing switchover: 7}, reason: 'Redis from `new` no longer has leader-unhealthy-after, which lost acknowledged writes. It pauses until the switchover that status prints.'}
+  PostgreSQL, 3 pods: {seconds: 48, promised: 10, during: [NotServing], reported_after: 25, commands: {NotServing switchover: 2}}
+  PostgreSQL, 5 pods: {seconds: 48, before: [SynchronousPodsTogether], during: [NotServing], reported_after: 25, commands: {NotServing switchover: 3}}
+  own package, 3 pods: {seconds: 600, promised: 16, during: [NotServing], reported_after: 5, commands: {NotServing switchover: 3}}
+  own package, 5 pods: {seconds: 600, promised: 32, during: [NotServing], reported_after: 5, commands: {NotServing switchover: 3}}
   stateless, 3 pods: {seconds: 0, promised: 16}
   stateless, 5 pods: {seconds: 0, promised: 32}
 node dies:
@@ -192,12 +192,12 @@ service crashes, without a controller:
 service keeps crashing, without a controller:
   Redis, 3 pods: {seconds: 134, promised: 15, during: [ControllerDown, NotServing], reported_after: 45}
   Redis, 5 pods: {seconds: 135, promised: 32, during: [ControllerDown, NotServing], reported_after: 45}
-  PostgreSQL, 3 pods: {seconds: 134, promised: 10, during: [ControllerDown, NotServing], reported_after: 45}
-  PostgreSQL, 5 pods: {seconds: 134, before: [SynchronousPodsTogether], during: [ControllerDown, NotServing], reported_after: 45}
+  PostgreSQL, 3 pods: {seconds: 134, promised: 10, during: [ControllerDown, NotServing], reported_after: 5, commands: {NotServing switchover: 15}}
+  PostgreSQL, 5 pods: {seconds: 134, before: [SynchronousPodsTogether], during: [ControllerDown, NotServing], reported_after: 5, commands: {NotServing switchover: 15}}
   own package, 3 pods: {seconds: 133, promised: 16, during: [ControllerDown, NotServing], reported_after: 45}
   own package, 5 pods: {seconds: 133, promised: 32, during: [ControllerDown, NotServing], reported_after: 45}
-  stateless, 3 pods: {seconds: 131, promised: 16, during: [ControllerDown], reported_after: 50}
-  stateless, 5 pods: {seconds: 132, promised: 32, during: [ControllerDown], reported_after: 50}
+  stateless, 3 pods: {seconds: 131, promised: 16, during: [ControllerDown, NotServing], reported_after: 15, commands: {NotServing switchover: 11}}
+  stateless, 5 pods: {seconds: 132, promised: 32, during: [ControllerDown, NotServing], reported_after: 45, commands: {NotServing switchover: 12}}
 container is killed, without a controller:
   Redis, 3 pods: {seconds: 130, lost: 1, promised: 15, during: [ControllerDown, NotServing], reported_after: 5}
   Redis, 5 pods: {seconds: 130, lost: 1, promised: 32, during: [ControllerDown, NotServing], reported_after: 5}
@@ -237,55 +237,55 @@ Supervisor is killed, without a controller:
 Supervisor hangs, without a controller:
   Redis, 3 pods: {seconds: 114, lost: 2, promised: 15, during: [ControllerDown], reported_after: 33}
   Redis, 5 pods: {seconds: 114, lost: 2, promised: 32, during: [ControllerDown], reported_after: 33}
-  PostgreSQL, 3 pods: {seconds: 119, promised: 10, during: [ControllerDown, NotServing], reported_after: 39}
-  PostgreSQL, 5 pods: {seconds: 119, before: [SynchronousPodsTogether], during: [ControllerDown, NotServing], reported_after: 39}
-  own package, 3 pods: {seconds: 120, two_leaders: true, promised: 16, during: [ControllerDown, NotServing], reported_after: 39}
-  own package, 5 pods: {seconds: 118, two_leaders: true, promised: 32, during: [ControllerDown, NotServing], reported_after: 39}
-  stateless, 3 pods: {seconds: 120, two_leaders: true, promised: 16, during: [ControllerDown, NotServing], reported_after: 39}
-  stateless, 5 pods: {seconds: 120, two_leaders: true, promised: 32, during: [ControllerDown, NotServing], reported_after: 39}
+  PostgreSQL, 3 pods: {seconds: 119, promised: 10, during: [ControllerDown, NotServing], reported_after: 4, commands: {NotServing switchover: 11}}
+  PostgreSQL, 5 pods: {seconds: 119, before: [SynchronousPodsTogether], during: [ControllerDown, NotServing], reported_after: 4, commands: {NotServing switchover: 10}}
+  own package, 3 pods: {seconds: 120, two_leaders: true, promised: 16, during: [ControllerDown, NotServing], reported_after: 4, commands: {NotServing switchover: 11}}
+  own package, 5 pods: {seconds: 118, two_leaders: true, promised: 32, during: [ControllerDown, NotServing], reported_after: 4, commands: {NotServing switchover: 10}}
+  stateless, 3 pods: {seconds: 120, two_leaders: true, promised: 16, during: [ControllerDown, NotServing], reported_after: 4, commands: {NotServing switchover: 11}}
+  stateless, 5 pods: {seconds: 120, two_leaders: true, promised: 32, during: [ControllerDown, NotServing], reported_after: 4, commands: {NotServing switchover: 11}}
 Supervisors of the node hang for 120 s, without a controller:
   Redis, 3 pods: {seconds: 114, lost: 2, promised: 15, during: [ControllerDown], reported_after: 33}
   Redis, 5 pods: {seconds: 9, lost: 210, two_leaders: true, promised: 32, during: [ControllerDown], reported_after: 4}
-  PostgreSQL, 3 pods: {seconds: 118, promised: 10, during: [ControllerDown, NotServing], reported_after: 39}
+  PostgreSQL, 3 pods: {seconds: 118, promised: 10, during: [ControllerDown, NotServing], reported_after: 4, commands: {NotServing switchover: 10}}
   PostgreSQL, 5 pods: {seconds: 116, lost: 421, two_leaders: true, before: [SynchronousPodsTogether], during: [ControllerDown, NotServing], reported_after: 38, reason: 'The model has got the chart''s times for the Lease, which shifts its random delays'}
-  own package, 3 pods: {seconds: 120, two_leaders: true, promised: 16, during: [ControllerDown, NotServing], reported_after: 39}
+  own package, 3 pods: {seconds: 120, two_leaders: true, promised: 16, during: [ControllerDown, NotServing], reported_after: 4, commands: {NotServing switchover: 11}}
   own package, 5 pods: {seconds: 116, lost: 6, two_leaders: true, promised: 32, during: [ControllerDown, NotServing], reported_after: 39, reason: 'The model has got the chart''s times for the Lease, which shifts its random delays'}
-  stateless, 3 pods: {seconds: 120, two_leaders: true, promised: 16, during: [ControllerDown, NotServing], reported_after: 39}
+  stateless, 3 pods: {seconds: 120, two_leaders: true, promised: 16, during: [ControllerDown, NotServing], reported_after: 4, commands: {NotServing switchover: 11}}
   stateless, 5 pods: {seconds: 119, two_leaders: true, promised: 32, during: [ControllerDown, NotServing], reported_after: 39}
 Supervisor is slow for 60 s, without a controller:
   Redis, 3 pods: {seconds: 0, promised: 15}
   Redis, 5 pods: {seconds: 0, promised: 32}
-  PostgreSQL, 3 pods: {seconds: 50, promised: 10, during: [ControllerDown, NotServing], reported_after: 40}
-  PostgreSQL, 5 pods: {seconds: 50, before: [SynchronousPodsTogether], during: [ControllerDown, NotServing], reported_after: 39}
-  own package, 3 pods: {seconds: 50, promised: 16, during: [ControllerDown, NotServing], reported_after: 39}
-  own package, 5 pods: {seconds: 50, promised: 32, during: [ControllerDown, NotServing], reported_after: 38}
-  stateless, 3 pods: {seconds: 120, promised: 16, during: [ControllerDown, NotServing], reported_after: 19}
-  stateless, 5 pods: {seconds: 118, promised: 32, during: [ControllerDown, NotServing], reported_after: 18}
+  PostgreSQL, 3 pods: {seconds: 50, promised: 10, during: [ControllerDown, NotServing], reported_after: 5, commands: {NotServing switchover: 0}}
+  PostgreSQL, 5 pods: {seconds: 50, before: [SynchronousPodsTogether], during: [ControllerDown, NotServing], reported_after: 4, commands: {NotServing switchover: 0}}
+  own package, 3 pods: {seconds: 50, promised: 16, during: [ControllerDown, NotServing], reported_after: 4, commands: {NotServing switchover: 0}}
+  own package, 5 pods: {seconds: 50, promised: 32, during: [ControllerDown, NotServing], reported_after: 3, commands: {NotServing switchover: 0}}
+  stateless, 3 pods: {seconds: 120, promised: 16, during: [ControllerDown, NotServing], reported_after: 4, commands: {NotServing switchover: 11}}
+  stateless, 5 pods: {seconds: 118, promised: 32, during: [ControllerDown, NotServing], reported_after: 3, commands: {NotServing switchover: 10}}
 Supervisor hangs, and its node dies after 200 s, without a controller:
   Redis, 3 pods: {seconds: 114, lost: 2, promised: 15, during: [ControllerDown], reported_after: 33}
   Redis, 5 pods: {seconds: 114, lost: 2, promised: 32, during: [ControllerDown], reported_after: 33}
-  PostgreSQL, 3 pods: {seconds: 119, promised: 10, during: [ControllerDown, NotServing], reported_after: 39}
-  PostgreSQL, 5 pods: {seconds: 119, before: [SynchronousPodsTogether], during: [ControllerDown, NotServing], reported_after: 39}
-  own package, 3 pods: {seconds: 120, two_leaders: true, promised: 16, during: [ControllerDown, NotServing], reported_after: 39}
-  own package, 5 pods: {seconds: 118, two_leaders: true, promised: 32, during: [ControllerDown, NotServing], reported_after: 39}
-  stateless, 3 pods: {seconds: 120, two_leaders: true, promised: 16, during: [ControllerDown, NotServing], reported_after: 39}
-  stateless, 5 pods: {seconds: 120, two_leaders: true, promised: 32, during: [ControllerDown, NotServing], reported_after: 39}
+  PostgreSQL, 3 pods: {seconds: 119, promised: 10, during: [ControllerDown, NotServing], reported_after: 4}
+  PostgreSQL, 5 pods: {seconds: 119, before: [SynchronousPodsTogether], during: [ControllerDown, NotServing], reported_after: 4}
+  own package, 3 pods: {seconds: 120, two_leaders: true, promised: 16, during: [ControllerDown, NotServing], reported_after: 4}
+  own package, 5 pods: {seconds: 118, two_leaders: true, promised: 32, during: [ControllerDown, NotServing], reported_after: 4}
+  stateless, 3 pods: {seconds: 120, two_leaders: true, promised: 16, during: [ControllerDown, NotServing], reported_after: 4}
+  stateless, 5 pods: {seconds: 120, two_leaders: true, promised: 32, during: [ControllerDown, NotServing], reported_after: 4}
 volume refuses writes, without a controller:
-  Redis, 3 pods: {seconds: 600, promised: 15, during: [ControllerDown, NotServing], reported_after: 45, commands: {NotServing switchover: 17}, reason: 'Redis from `new` no longer has leader-unhealthy-after, which lost acknowledged writes. It pauses until the switchover that status prints.'}
-  Redis, 5 pods: {seconds: 600, promised: 32, during: [ControllerDown, NotServing], reported_after: 45, commands: {NotServing switchover: 16}, reason: 'Redis from `new` no longer has leader-unhealthy-after, which lost acknowledged writes. It pauses until the switchover that status prints.'}
-  PostgreSQL, 3 pods: {seconds: 134, promised: 10, during: [ControllerDown, NotServing], reported_after: 45}
-  PostgreSQL, 5 pods: {seconds: 134, before: [SynchronousPodsTogether], during: [ControllerDown, NotServing], reported_after: 45}
-  own package, 3 pods: {seconds: 600, promised: 16, during: [ControllerDown, NotServing], reported_after: 45, commands: {NotServing switchover: 13}}
-  own package, 5 pods: {seconds: 600, promised: 32, during: [ControllerDown, NotServing], reported_after: 45, commands: {NotServing switchover: 12}}
+  Redis, 3 pods: {seconds: 600, promised: 15, during: [ControllerDown, NotServing], reported_after: 5, commands: {NotServing switchover: 17}, reason: 'Redis from `new` no longer has leader-unhealthy-after, which lost acknowledged writes. It pauses until the switchover that status prints.'}
+  Redis, 5 pods: {seconds: 600, promised: 32, during: [ControllerDown, NotServing], reported_after: 5, commands: {NotServing switchover: 16}, reason: 'Redis from `new` no longer has leader-unhealthy-after, which lost acknowledged writes. It pauses until the switchover that status prints.'}
+  PostgreSQL, 3 pods: {seconds: 134, promised: 10, during: [ControllerDown, NotServing], reported_after: 5, commands: {NotServing switchover: 15}}
+  PostgreSQL, 5 pods: {seconds: 134, before: [SynchronousPodsTogether], during: [ControllerDown, NotServing], reported_after: 5, commands: {NotServing switchover: 15}}
+  own package, 3 pods: {seconds: 600, promised: 16, during: [ControllerDown, NotServing], reported_after: 5, commands: {NotServing switchover: 13}}
+  own package, 5 pods: {seconds: 600, promised: 32, during: [ControllerDown, NotServing], reported_after: 5, commands: {NotServing switchover: 12}}
   stateless, 3 pods: {seconds: 0, promised: 16}
   stateless, 5 pods: {seconds: 0, promised: 32}
 volume freezes, without a controller:
-  Redis, 3 pods: {seconds: 600, promised: 15, during: [ControllerDown, NotServing], reported_after: 45, commands: {NotServing switchover: 17}, reason: 'Redis from `new` no longer has leader-unhealthy-after, which lost acknowledged writes. It pauses until the switchover that status prints.'}
-  Redis, 5 pods: {seconds: 600, promised: 32, during: [ControllerDown, NotServing], reported_after: 45, commands: {NotServing switchover: 16}, reason: 'Redis from `new` no longer has leader-unhealthy-after, which lost acknowledged writes. It pauses until the switchover that status prints.'}
-  PostgreSQL, 3 pods: {seconds: 132, promised: 10, during: [ControllerDown, NotServing], reported_after: 50}
-  PostgreSQL, 5 pods: {seconds: 132, before: [SynchronousPodsTogether], during: [ControllerDown, NotServing], reported_after: 50}
-  own package, 3 pods: {seconds: 600, promised: 16, during: [ControllerDown, NotServing], reported_after: 45, commands: {NotServing switchover: 13}}
-  own package, 5 pods: {seconds: 600, promised: 32, during: [ControllerDown, NotServing], reported_after: 45, commands: {NotServing switchover: 12}}
+  Redis, 3 pods: {seconds: 600, promised: 15, during: [ControllerDown, NotServing], reported_after: 5, commands: {NotServing switchover: 17}, reason: 'Redis from `new` no longer has leader-unhealthy-after, which lost acknowledged writes. It pauses until the switchover that status prints.'}
+  Redis, 5 pods: {seconds: 600, promised: 32, during: [ControllerDown, NotServing], reported_after: 5, commands: {NotServing switchover: 16}, reason: 'Redis from `new` no longer has leader-unhealthy-after, which lost acknowledged writes. It pauses until the switchover that status prints.'}
+  PostgreSQL, 3 pods: {seconds: 132, promised: 10, during: [ControllerDown, NotServing], reported_after: 25, commands: {NotServing switchover: 13}}
+  PostgreSQL, 5 pods: {seconds: 132, before: [SynchronousPodsTogether], during: [ControllerDown, NotServing], reported_after: 25, commands: {NotServing switchover: 13}}
+  own package, 3 pods: {seconds: 600, promised: 16, during: [ControllerDown, NotServing], reported_after: 5, commands: {NotServing switchover: 13}}
+  own package, 5 pods: {seconds: 600, promised: 32, during: [ControllerDown, NotServing], reported_after: 5, commands: {NotServing switchover: 12}}
   stateless, 3 pods: {seconds: 0, promised: 16}
   stateless, 5 pods: {seconds: 0, promised: 32}
 node dies, without a controller:
