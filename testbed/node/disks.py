@@ -1,7 +1,6 @@
 """Create file systems on loop devices, and make them slow or stop them. This needs root."""
 
 import contextlib
-import mmap
 import os
 import subprocess
 from collections.abc import Callable, Iterator, Sequence
@@ -9,9 +8,6 @@ from pathlib import Path
 
 from testbed.node import machine
 from testbed.node.cgroups import CGROUPS
-
-_MAP_LOCKED = 0x2000
-"""This is from Linux's asm-generic/mman.h. Python has no name for it."""
 
 SHORT_EXTENTS = ("-b", "1024", "-g", "1024", "-O", "^flex_bg,^resize_inode")
 """Options of a file system whose writes have at most 1 MB. `throttled` holds back a whole write, and newer kernels
@@ -36,12 +32,6 @@ def file_system(
             execute("mount", "--no-mtab", device, folder)
             cleanup.callback(execute, "umount", "--no-mtab", "--lazy", folder)
         yield
-
-
-def cached(file: Path) -> mmap.mmap:
-    """Keep a file in the page cache until the result is closed, so that it can be read while its device hangs."""
-    with file.open("rb") as content:
-        return mmap.mmap(content.fileno(), 0, mmap.MAP_SHARED | _MAP_LOCKED, mmap.PROT_READ)
 
 
 @contextlib.contextmanager

@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import subprocess
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -49,6 +50,12 @@ def members(empty_members: list[Member]) -> Iterator[list[Member]]:
         yield empty_members
 
 
+def evict(file: Path) -> None:
+    """Remove a file from the page cache."""
+    with file.open() as content:
+        os.posix_fadvise(content.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+
 def send(member: Member, statement: str) -> None:
     member.session().pgconn.send_query(statement.encode())
 
@@ -84,8 +91,7 @@ def test_leader_stays_healthy_while_its_slow_volume_flushes_no_log(members: list
         a.run("VACUUM FREEZE large", "CHECKPOINT")
         a.restart()
         elect(*members)
-        with (a.data / "pgdata" / a.sql("SELECT pg_relation_filepath('large')")).open() as table:
-            os.posix_fadvise(table.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+        evict(a.data / "pgdata" / a.sql("SELECT pg_relation_filepath('large')"))
     statement = {"reads": "SELECT count(*) FROM large", "checkpoint": "CHECKPOINT", "commit": LARGE}[work]
     with disks.throttled(a.data, a.postmaster, 256 * 1024):
         send(a, statement)
@@ -98,12 +104,9 @@ def test_frozen_leader_is_replaced_and_follows_after_the_thaw(members: list[Memb
     a, b, c = members
     populate_leader_first(members)
     client = a.session()
-    # The run hook reads these files every few seconds, and hangs with the device if the kernel has evicted them.
-    with (
-        disks.cached(a.data / "pgdata/postgresql.auto.conf"),
-        disks.cached(a.data / "group-size"),
-        disks.frozen(a.data if layer == "file system" else disk(a)),
-    ):
+    subprocess.run(["sync", "-f", a.data], check=True)
+    with disks.frozen(a.data if layer == "file system" else disk(a)):
+        evict(a.data / "pgdata/postgresql.auto.conf")  # The run hook reads it, and so hangs with the device.
         client.pgconn.send_query(b"INSERT INTO rows VALUES ('never acknowledged')")
         a.wait_for_health(2, STALLED)
         a.tell(b, members)

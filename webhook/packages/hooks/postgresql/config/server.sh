@@ -43,14 +43,10 @@ start_server() {
   started_at=$now maintained_at=0 has_opened=''
 }
 
-# Kill a primary whose volume has stalled, and wait for that volume. A request to shut down would only block the
-# postmaster, which notes it in its pid file (`AddToDataDirLockFile`). A killed process can outlast its write, but never
-# confirms a commit.
+# Kill a primary whose volume has stalled, and wait for that volume.
 abandon_server() {
   while is_write_test_running; do
-    # shellcheck disable=SC2046 # Each id is an argument.
-    kill -KILL $(processes postgres "$PGDATA") 2> /dev/null
-    report closed "PostgreSQL was killed, because its volume stores nothing. Check the pod's volume and node."
+    report closed "$(kill_stalled_server)"
     # Only a synchronous successor can do without the statement of one member.
     . "$CONFIG/member.sh"
     [ "$synchronous" = true ] || run_stand_in "$(observation_without_position "$ME" stopped "$ELECTED")"

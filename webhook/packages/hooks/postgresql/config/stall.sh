@@ -30,6 +30,14 @@ is_write_test_running() {
   read -r pid 2> /dev/null < "$VAR/stall/test" && is_running "$pid"
 }
 
+# Kill the server, and print why. A request to shut down would only block the postmaster, which notes it in its pid file
+# (`AddToDataDirLockFile`). A killed process can outlast its write, but never confirms a commit.
+kill_stalled_server() {
+  # shellcheck disable=SC2046 # Each id is an argument.
+  kill -KILL $(processes postgres "$PGDATA") 2> /dev/null
+  echo "PostgreSQL was killed, because its volume stores nothing. Check the pod's volume and node."
+}
+
 # Print the number of writes that the volume's device has completed (field 5 in Linux's admin-guide/iostats.rst).
 # A network file system has no such device.
 completed_writes() {
