@@ -303,7 +303,7 @@ harmless:
     [--defaults, --ignore, --policy, --previous, --strict, --tail, --try-in, --webhooks, hab ring key,
      habitat-webhook annotations, habitat-webhook certs, habitat-webhook check, habitat-webhook doctor,
      habitat-webhook explain, habitat-webhook inject, habitat-webhook policy, habitat-webhook status, kubectl describe,
-     kubectl get, kubectl logs, kubectl top]
+     kubectl exec, kubectl get, kubectl logs, kubectl top]
   builds an image, or prints a manifest:
     [--repository, hab pkg export, habitat-webhook image, habitat-webhook new]
   completes a command that is judged above:
@@ -373,7 +373,7 @@ advice:
   Cause.InstallHookFails: [hab pkg export, kubectl logs]
   Cause.ServiceGroupDiffers: [habitat.sh/group]
   Cause.ServiceFails: [kubectl logs]
-  Cause.StartupProbeFails: [habitat.sh/ready-port]
+  Cause.StartupProbeFails: [habitat.sh/ready-port, kubectl exec]
   Cause.PackageNotInImage: [habitat.sh/package]
   Cause.StoppedFromOutside: [kubectl describe]
   Cause.SupervisorExits: [--previous, kubectl logs]

@@ -13,6 +13,7 @@ from webhook.common.findings.ring_codes import RingCode
 from webhook.common.text import join_names
 from webhook.diagnosis.status.examine import build_report, managed_keys, rings_with_unknown_peers
 from webhook.diagnosis.status.report import PeerListState, PodState, Presence, RingReport, RingStatus, Scope
+from webhook.diagnosis.status.services import Evidence
 from webhook.rings.core import service
 from webhook.rings.core.pod_parser import ring_pod
 from webhook.rings.core.pods import RingPod
@@ -140,6 +141,14 @@ def test_report_has_one_finding_for_many_dead_addresses() -> None:
     result = report(pod("a", "bcdefg"), pod("b", "ac"))
     assert_findings(result, "DeadPeer [shop/a shop/b] 10.0.0.3 (no live pod of the ring) is listed by a and b; ")
     assert result.all_findings[0].message.endswith("; 10.0.0.5 (no live pod of the ring) is listed by a; and 2 more")
+
+
+@pytest.mark.parametrize("restart", [{"running_since": 100.0}, {"running_since": None, "unready_since": 100.0}])
+@pytest.mark.parametrize(("now", "codes"), [(101.0, set()), (110.0, {"DeadPeer", "OwnAddress"})])
+def test_lists_may_have_old_addresses_for_a_moment_after_a_restart(restart: Any, now: float, codes: set[str]) -> None:
+    pods = [pod("a", "bc"), with_fields(pod("b", "ab"), has_started=True, **restart)]
+    findings = build_report(pods, [service.desired_service(pods[0].ring)], {}, HERE, Evidence(now=now)).all_findings
+    assert {finding.kind.code for finding in findings if finding.kind.severity is Severity.ERROR} == codes
 
 
 def test_report_finds_wrong_addresses() -> None:

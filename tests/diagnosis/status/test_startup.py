@@ -147,6 +147,12 @@ def exited(code: int) -> dict[str, Any]:
     return {"terminated": {"exitCode": code}}
 
 
+def after_reboot() -> dict[str, Any]:
+    raw = pod(waiting("ContainerCreating"), restartCount=1)
+    raw["status"]["conditions"][0]["lastTransitionTime"] = NOW.isoformat()
+    return raw
+
+
 def unconfigured(message: str) -> dict[str, Any]:
     return pod(waiting("CreateContainerConfigError", message))
 
@@ -196,6 +202,7 @@ def test_status_of_a_pod_says_why_it_is_not_ready(raw: dict[str, Any], cause: Ca
         (pod(waiting("ContainerCreating")), CREATED + startup.START_GRACE_SECONDS, Cause.NOT_READY),
         (unconfigured('secret "key" not found'), CREATED + startup.BLOCKED_GRACE_SECONDS, Cause.REFERENCE),
         (pod(RUNNING), LATER - 1, Cause.NO_QUORUM),
+        (after_reboot(), NOW.timestamp() + startup.START_GRACE_SECONDS, Cause.NOT_READY),
     ],
 )
 def test_pod_gets_time_to_start_for_its_key_and_to_become_ready(raw: dict[str, Any], due: float, cause: Cause) -> None:

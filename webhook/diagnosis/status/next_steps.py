@@ -14,7 +14,7 @@ from webhook.rings.configuration.sources import Source, sources
 from webhook.rings.core.pods import RingPod
 
 _PLACEHOLDER = re.compile(
-    r"(?:(?<=kubectl logs )|(?<=describe pod ))POD\b|(?<= -c )CONTAINER\b|(?<! switchover )KIND/NAME"
+    r"(?:(?<=kubectl logs )|(?<=kubectl exec )|(?<=describe pod ))POD\b|(?<= -c )CONTAINER\b|(?<! switchover )KIND/NAME"
 )
 """The user chooses the pod of any other command, such as the one that is to lead."""
 

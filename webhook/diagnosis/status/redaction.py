@@ -8,7 +8,7 @@ password. If those values are not known, nothing is quoted.
 import re
 import tomllib
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from itertools import groupby
@@ -103,68 +103,59 @@ class Use(NamedTuple):
         return self.name in (*self.guards.required_secrets, self.pod.config.secret, self.pod.config.files)
 
 
-def secrets_in_quotes(
+class Exposure(NamedTuple):
+    """What a pod may print."""
+
+    uses: Sequence[Use]
+    lost_providers: Collection[str]
+    """The providers of its binds that have no pods, which alone would name their Secrets."""
+
+
+def exposures(
     findings: Iterable[Finding],
     pods: Mapping[str, tuple[RingPod, Safeguards]],
     targets: Mapping[tuple[str, str], BindTarget | None],
-) -> dict[str, list[Use]]:
-    """Return the Secrets that each quoted pod may print. It and `pods` are keyed by the full names of pods."""
+    partial_rings: Collection[Ring],
+) -> dict[str, Exposure]:
+    """Return what each quoted pod may print. The result and `pods` are keyed by the full names of pods."""
     rings = defaultdict(list)
     for pod, guards in pods.values():
-        if pod.ring and guards.config_secrets:
-            rings[pod.ring].append((pod, guards))
-    uses = {}
+        rings[pod.ring].append((pod, guards))
+    found = {}
     for quoted in {excerpt.pod for finding in findings for _, excerpt in _outputs(finding)}:
         pod, guards = pods[quoted]
-        found = (targets.get((bind.namespace, bind.service)) for bind in pod.service_binds)
-        services = [target.service for target in found if target and target.service]
-        uses[quoted] = [Use(name, pod, guards) for name in guards.secrets] + [
-            Use(name, other, its_guards)
-            for other, its_guards in (rings[pod.ring] if pod.ring and (services or guards.bound_groups) else ())
-            if other.service_group in guards.bound_groups
-            or any(service.may_lead_to(other.namespace, other.selectable) for service in services)
-            for name in its_guards.config_secrets
-        ]
-    return uses
+        uses, lost, members = [Use(name, pod, guards) for name in guards.secrets], set(), rings[pod.ring]
+        for group in guards.bound_groups:
+            providers = [(other, its_guards) for other, its_guards in members if other.service_group == group]
+            uses += _configuration_of(providers)
+            if not providers and pod.ring not in partial_rings:
+                lost.add(group)
+        for bind in pod.service_binds:
+            if target := targets.get((bind.namespace, bind.service)):
+                service = target.service
+                providers = [m for m in members if service and service.may_lead_to(m[0].namespace, m[0].selectable)]
+                uses += _configuration_of(providers)
+                if not providers and (target.is_empty or not service):
+                    lost.add(bind.service)
+        found[quoted] = Exposure(uses, lost)
+    return found
 
 
-def without_lost_exports(
-    finding: Finding,
-    pods: Mapping[str, tuple[RingPod, Safeguards]],
-    targets: Mapping[tuple[str, str], BindTarget | None],
-    partial_rings: Collection[Ring],
-) -> Finding:
-    """Withhold the output of a service whose provider has no pods, because only those name the provider's Secrets."""
+def _configuration_of(providers: Iterable[tuple[RingPod, Safeguards]]) -> Iterator[Use]:
+    """Yield the Secrets whose values the providers may export, which they do only through a ring."""
+    return (Use(name, pod, guards) for pod, guards in providers if pod.ring for name in guards.config_secrets)
+
+
+def redacted(finding: Finding, by_pod: Mapping[str, Exposure], secrets: Secrets) -> Finding:
+    """Return a finding that is safe to print. `by_pod` is from `exposures`."""
     changes: dict[str, Any] = {}
     for field, excerpt in _outputs(finding):
-        pod, guards = pods[excerpt.pod]
-        if field not in _SERVICE_EXCERPTS or not (guards.bound_groups or pod.service_binds):
-            continue
-        members = [other for other, _ in pods.values() if other.ring == pod.ring]
-        groups = guards.bound_groups - {other.service_group for other in members}
-        lost = set() if pod.ring in partial_rings else set(groups)
-        for bind in pod.service_binds:
-            if (target := targets.get((bind.namespace, bind.service))) and _has_no_pods(target, members):
-                lost.add(bind.service)
-        if lost:
-            names = join_names(sorted(lost))
-            line = f"(not shown, because it may have a password of the provider {names}, which has no pods)"
-            changes[field] = replace(excerpt, lines=(line,), may_have_secrets=False)
-    return replace(finding, **changes)
-
-
-def _has_no_pods(target: BindTarget, members: Iterable[RingPod]) -> bool:
-    if not (service := target.service):
-        return True
-    return target.is_empty and not any(service.may_lead_to(pod.namespace, pod.selectable) for pod in members)
-
-
-def redacted(finding: Finding, uses: Mapping[str, Iterable[Use]], secrets: Secrets) -> Finding:
-    """Return a finding that is safe to print. `uses` is from `secrets_in_quotes`."""
-    changes: dict[str, Any] = {
-        field: replace(excerpt, lines=_safe_lines(excerpt.lines, uses[excerpt.pod], secrets))
-        for field, excerpt in _outputs(finding)
-    }
+        uses, lost_providers = by_pod[excerpt.pod]
+        lines = _safe_lines(excerpt.lines, uses, secrets)
+        if lost_providers and field in _SERVICE_EXCERPTS:
+            names = join_names(sorted(lost_providers))
+            lines = (f"(not shown, because it may have a password of the provider {names}, which has no pods)",)
+        changes[field] = replace(excerpt, lines=lines)
     return replace(finding, **changes)
 
 

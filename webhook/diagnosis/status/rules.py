@@ -39,7 +39,7 @@ from webhook.rings.reporting.health_findings import closed_ports, health_finding
 from webhook.rings.reporting.node_findings import describe_node
 
 _PEER_LIST_SECONDS = 5.0
-"""The controller writes the peer list of a new pod within this time."""
+"""The controller writes the peer lists within this time after a pod has got an address."""
 
 _AFTER_REFUSAL = f"Remove the obstacle that {RingCode.WRITE_REFUSED.code} quotes. The controller then repairs this."
 
@@ -59,12 +59,16 @@ def ring_findings(facts: RingFacts) -> Iterator[Finding]:
 
 
 def _expected_codes(facts: RingFacts) -> Iterator[RingCode]:
-    """Yield the findings that a healthy ring has for a moment, because its pods are new."""
+    """Yield the findings that a healthy ring has for a moment, because its pods are new or have restarted."""
     pods, cluster = facts.active_pods, facts.cluster
     if any(map(cluster.is_new, pods)):
         yield RingCode.NOT_JOINED
     if any(cluster.is_new(pod, _PEER_LIST_SECONDS) for pod in pods):
         yield from (RingCode.NO_PEER, RingCode.ISLANDS)
+    # After a reboot of its node, a pod has another address before its container runs again.
+    restarts = (pod.running_since or pod.unready_since or 0.0 for pod in pods if pod.has_started)
+    if any(cluster.is_recent(time, _PEER_LIST_SECONDS) for time in restarts):
+        yield from (RingCode.DEAD_PEER, RingCode.OWN_ADDRESS)
     if all(cluster.is_recent(pod.created) and not pod.ready for pod in pods):
         yield RingCode.NOTHING_TO_JOIN
         if not any(pod.has_started for pod in pods):

@@ -97,7 +97,7 @@ class UnreadyContainer:
 
     name: str
     waiting_since: float
-    """When the pod was created or, if only its other containers are not ready, when it was last ready."""
+    """When the pod was created or, if it has run before and nothing blocks it, when it was last ready."""
 
     running_since: float | None
     blocked: UnreadyReason | None
@@ -163,7 +163,7 @@ def unready_container(raw: Mapping[str, Any], pod: RingPod, name: str) -> Unread
     failure = cannot_start or waiting or waits_for
     return UnreadyContainer(
         name=name,
-        waiting_since=pod.created,
+        waiting_since=(pod.unready_since if pod.has_started and not failure else None) or pod.created,
         running_since=pod.running_since,
         blocked=failure or (None if pod.has_started else _running_init_container(pod_status)),
         blocked_seconds=BLOCKED_GRACE_SECONDS if failure else START_GRACE_SECONDS,
