@@ -2,10 +2,8 @@
 
 import gc
 import time
-from collections.abc import Callable, Iterable
-from contextlib import AbstractContextManager, nullcontext
+from collections.abc import Callable
 from typing import Any
-from unittest import mock
 
 import jsonpatch
 
@@ -16,17 +14,13 @@ from bench.run_size import RunSize
 from bench.summary import percentile
 from testbed.controlplane.progress import Progress
 from testbed.samples.reviews import review_in_process
-from webhook.inject import InjectionContext, Operation, Pod, apply, inject
+from webhook.inject import InjectionContext, apply, inject
 from webhook.inject.annotations.context import EngineSettings
-from webhook.inject.patch import dry_run_patch
 
 ENGINE = "engine"
-UNCHECKED = "engine without its check"
-CHECK = "the check alone"
-JSONPATCH_CHECK = "the check by jsonpatch"
 WHOLE = "review: JSON in, JSON out"
 MAKE_PATCH = "jsonpatch.make_patch"
-CASES = (ENGINE, UNCHECKED, CHECK, JSONPATCH_CHECK, WHOLE, MAKE_PATCH)
+CASES = (ENGINE, WHOLE, MAKE_PATCH)
 
 _CONTEXT = InjectionContext(namespace="shop")
 _SETTINGS = EngineSettings()
@@ -37,7 +31,7 @@ Call = Callable[[], Any]
 def measure(run_size: RunSize) -> Section:
     section = Section("a", "engine, one pod", ("body", "what", "µs p50", "p10", "p90", "× make_patch"), text_columns=2)
     section.notes = [
-        "engine: operations from a decoded pod, applied to a copy as a check. The check by jsonpatch is not in it.",
+        "engine: operations from a decoded pod.",
         "make_patch: computes the same patch as a diff, which is the usual alternative.",
     ]
     samples: dict[tuple[str, str], list[float]] = {}
@@ -50,8 +44,7 @@ def measure(run_size: RunSize) -> Section:
             for size in SIZES:
                 for case in CASES:
                     variants = [variant[case] for variant in calls[size]]
-                    with _patch_for_case(case):
-                        samples.setdefault((size, case), []).extend(_time_calls(variants, run_size.engine_calls))
+                    samples.setdefault((size, case), []).extend(_time_calls(variants, run_size.engine_calls))
                     progress.tick()
     for (size, case), microseconds in samples.items():
         _add_row(section, size, case, microseconds, percentile(samples[size, MAKE_PATCH], 50))
@@ -63,27 +56,11 @@ def _calls_by_case(review: Review) -> dict[str, Call]:
     if not operations:
         raise BenchError(f"the engine does not inject the {review.size} pod of bench/reviews.py")
     patched = apply(review.pod, operations)
-
-    def run() -> Any:
-        return inject(review.pod, _CONTEXT)
-
     return {
-        ENGINE: run,
-        UNCHECKED: run,
-        CHECK: lambda: dry_run_patch(review.pod, operations),
-        JSONPATCH_CHECK: lambda: apply(review.pod, operations),
+        ENGINE: lambda: inject(review.pod, _CONTEXT),
         WHOLE: lambda: review_in_process(review.content, _SETTINGS),
         MAKE_PATCH: lambda: jsonpatch.make_patch(review.pod, patched),
     }
-
-
-def _patch_for_case(case: str) -> AbstractContextManager[Any]:
-    """For UNCHECKED, disable the engine's trial of its patch on a copy, to show what that trial costs."""
-    return mock.patch("webhook.inject.engine.dry_run_patch", _no_check) if case == UNCHECKED else nullcontext()
-
-
-def _no_check(pod: Pod, _operations: Iterable[Operation]) -> Pod:
-    return pod
 
 
 def _time_calls(calls: list[Call], count: int) -> list[float]:

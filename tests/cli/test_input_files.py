@@ -78,10 +78,10 @@ def test_byte_order_marks_inside_values_and_before_json_are_read() -> None:
     assert parse_yaml_stream(inject('kind: A\na: "x\ufeffy"\n').stdout) == [{"kind": "A", "a": "x\ufeffy"}]
 
 
-@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-16-le", "utf-16-be"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-16-le", "utf-16-be"])
 def test_every_encoding_of_windows_is_read(encoding: str) -> None:
     text = SERVICE.replace("how", "hów 😀")
-    assert inject(text.encode(encoding)).stdout == text
+    assert inject(f"\ufeff{text}".encode(encoding)).stdout == text
 
 
 SYNTAX_ERRORS = {

@@ -207,12 +207,12 @@ def test_full_disk_gets_a_message(line):
     assert result.stderr.startswith("Error: cannot write the output: No space left on device")
 
 
-def test_latin_1_gets_substitutes_in_text_but_not_in_data():
+def test_text_and_data_are_utf8_in_any_locale():
     text, data = (
         execute("habitat-webhook", "explain", "RuleNotMet", "-o", output, PYTHONIOENCODING="latin-1").stdout
         for output in ("text", "json")
     )
-    assert ("warns: ...: ..." in text, "warns: …: …" in data) == (True, True)
+    assert ("warns: …: …" in text, "warns: …: …" in data) == (True, True)
 
 
 def test_version_works_if_git_refuses_the_checkout_in_any_encoding(tmp_path: Path) -> None:

@@ -11,7 +11,6 @@ from webhook import __version__
 from webhook.cli.errors import ErrorExit
 from webhook.cli.group import LazyGroup
 from webhook.common.runtime.platform import is_closed_pipe, use_unix_output
-from webhook.common.runtime.terminal import tolerate_any_encoding
 from webhook.common.text import PROGRAM
 
 _PLUGIN_EXECUTABLE = "kubectl-habitat"
@@ -122,7 +121,6 @@ def program_name(started_as: str) -> str:
 def main() -> None:
     """Run the command line."""
     use_unix_output()
-    tolerate_any_encoding()
     try:
         # Click would replace `*`, `$NAME`, and `%NAME%` in all arguments on Windows, including the values of settings.
         cli.main(prog_name=program_name(sys.argv[0]), windows_expand_args=False)

@@ -1,4 +1,4 @@
-"""Inject one pod: decide, find the target container, resolve its settings, write the operations, and test them."""
+"""Inject one pod: decide, find the target container, resolve its settings, and write the operations."""
 
 from collections.abc import Mapping
 from dataclasses import replace
@@ -46,7 +46,7 @@ from webhook.inject.decide import decide, has_habitat_annotations
 from webhook.inject.defaults import drop_conflicting
 from webhook.inject.earlier import NO_EARLIER_CHOICES, EarlierChoices
 from webhook.inject.outcome import Outcome
-from webhook.inject.patch import Operation, Patch, Pod, dry_run_patch
+from webhook.inject.patch import Operation, Patch, Pod, apply
 from webhook.inject.pod_fields import check_pod
 from webhook.inject.reasons import Reason
 from webhook.inject.record import COMMAND_LINE, InjectionRecord, checksums, command_line_sums
@@ -61,7 +61,7 @@ from webhook.inject.wrapped import find_wrapper
 def inject(pod: Pod, situation: InjectionContext | None = None) -> Outcome:
     """Return the operations that make a pod run under the Supervisor, or the reason why there are none.
 
-    The pod is never modified. An exception is raised only for a bug in the engine, such as a patch that does not apply.
+    The pod is never modified. An exception is raised only for a bug in the engine.
     """
     context = situation or InjectionContext()  # The name of the parameter is part of the public API.
     reason = decide(pod, context)
@@ -115,17 +115,14 @@ def _build_outcome(reason: Reason, operations: list[Operation], collector: Probl
 
 
 def _inject(pod: Pod, context: InjectionContext) -> Outcome:
-    """Inject a pod that `decide` has accepted, and verify that the operations apply."""
+    """Inject a pod that `decide` has accepted."""
     if (problem := size_problem(pod)) is not None:
         return Outcome(Reason.INVALID, [], problems=(problem,), docs_url=context.settings.docs_url)
     annotations = annotations_of(pod)
     stored = record.read(annotations)
     if stored is None and not annotations.get(PEERS):
-        outcome = _inject_bare_pod(pod, context)
-    else:
-        outcome = _inject_again(pod, stored, context)
-    dry_run_patch(pod, outcome.operations)
-    return outcome
+        return _inject_bare_pod(pod, context)
+    return _inject_again(pod, stored, context)
 
 
 def _inject_again(pod: Pod, stored: InjectionRecord | None, context: InjectionContext) -> Outcome:
@@ -145,7 +142,7 @@ def _inject_again(pod: Pod, stored: InjectionRecord | None, context: InjectionCo
     outcome = _inject_bare_pod(bare_pod, context, choices)
     if outcome.record is None:
         return outcome
-    desired = dry_run_patch(bare_pod, outcome.operations)
+    desired = apply(bare_pod, outcome.operations)
     collector = ProblemCollector([], [*outcome.warnings])
     if earlier:
         desired = Merge(earlier, outcome.record, collector, context.pod_exists).merge_pod(unwrapped, desired)

@@ -17,7 +17,7 @@ class Outcome:
 
     reason: Reason
     operations: list[Operation]
-    """The patch, which was verified on a copy of the pod. It is empty unless the reason is Injected or DebugCopy."""
+    """The patch. It is empty unless the reason is Injected or DebugCopy."""
 
     warnings: tuple[str, ...] = ()
     problems: tuple[Problem, ...] = ()

@@ -1,8 +1,11 @@
-"""Build RFC 6902 operations, using only `add` and `replace`, and verify them on a copy of the pod."""
+"""Build RFC 6902 operations, using only `add` and `replace`, and apply them."""
 
 from collections.abc import Iterable
 from operator import itemgetter
 from typing import Any
+
+import jsonpatch
+import msgspec
 
 from webhook.inject.record import NULL_SUFFIX
 from webhook.inject.script_facts import ScriptFacts, key_of
@@ -111,88 +114,12 @@ def covers(existing: Any, desired: Any) -> bool:
     return bool(existing == desired)
 
 
-class PatchError(Exception):
-    """Raised for an operation that does not apply, which is a bug in the engine."""
-
-
-def dry_run_patch(pod: Pod, operations: Iterable[Operation]) -> Pod:
-    """Apply the operations to a copy of the pod, as the API server will. Raises PatchError.
-
-    If the API server cannot apply a patch, it refuses the pod whatever the failure policy says
-    (testbed/admission.md#failures), so errors must be found here.
-
-    Only the code of a review may call this. `apply` would double the CPU time of a review (`make bench`), because it
-    parses each path and copies each value. Tests compare both with a third implementation.
-    """
-    root = dict(pod)
-    copies: dict[str, Any] = {"": root}
-    for operation in operations:
-        parent_path, _, segment = operation["path"].rpartition("/")
-        parent = copies[parent_path] if parent_path in copies else _copy_path(copies, parent_path, operation)
-        if segment == "-" and type(parent) is list and operation["op"] == "add":
-            parent.append(operation["value"])
-        elif (
-            type(parent) is dict
-            and operation["op"] == "add"
-            and (key := unescape(segment) if "~" in segment else segment) not in parent
-        ):
-            parent[key] = operation["value"]
-        else:
-            _overwrite_or_insert(parent, segment, operation)
-            copies = {"": root}  # Paths may now lead to other values, which have not been copied.
-    return root
-
-
-def _copy_path(copies: dict[str, Any], path: str, operation: Operation) -> Any:
-    """Replace the object or list at a path, and its parents, with copies, and return its copy.
-
-    `copies` has the copies that were made so far, by path.
-    """
-    parent_path, _, segment = path.rpartition("/")
-    parent = copies[parent_path] if parent_path in copies else _copy_path(copies, parent_path, operation)
-    key = _existing_key(parent, segment, operation)
-    child = parent[key]
-    if not isinstance(child, (dict, list)):
-        raise PatchError(f"{operation['path']}: the path leads through a scalar")
-    copies[path] = parent[key] = child = child.copy()
-    return child
-
-
-def _existing_key(parent: Any, segment: str, operation: Operation) -> Any:
-    """Return the key or index of an existing entry."""
-    if type(parent) is list:
-        if segment.isdecimal() and int(segment) < len(parent):
-            return int(segment)
-    elif (key := unescape(segment) if "~" in segment else segment) in parent:
-        return key
-    raise PatchError(f"{operation['path']}: there is no {segment}")
-
-
-def _overwrite_or_insert(parent: Any, segment: str, operation: Operation) -> None:
-    """Apply an operation that may overwrite a value, or that inserts one at an index of a list."""
-    if operation["op"] == "replace":
-        parent[_existing_key(parent, segment, operation)] = operation["value"]
-    elif operation["op"] != "add":
-        raise PatchError(f"{operation['op']}: only add and replace are written")
-    elif type(parent) is not list:
-        parent[unescape(segment)] = operation["value"]
-    elif segment.isdecimal() and int(segment) <= len(parent):
-        parent.insert(int(segment), operation["value"])
-    else:
-        raise PatchError(f"{operation['path']}: the index is outside the array")
-
-
-def unescape(token: str) -> str:
-    """Return the key that a reference token stands for (RFC 6901 §4)."""
-    return token.replace("~1", "/").replace("~0", "~")
-
-
 def apply(pod: Pod, operations: Iterable[Operation]) -> Pod:
     """Return a new pod with the operations applied by `jsonpatch`.
 
     Raises jsonpatch.JsonPatchException or jsonpointer.JsonPointerException if an operation does not apply.
     """
-    import jsonpatch  # It is imported here, because `serve` does not need it.
-
-    patched: Pod = jsonpatch.JsonPatch(list(operations)).apply(pod)
+    # `deepcopy`, which jsonpatch would call, is many times slower, and keeps a value shared between two containers.
+    copy, steps = msgspec.to_builtins((pod, list(operations)))
+    patched: Pod = jsonpatch.JsonPatch(steps).apply(copy, in_place=True)
     return patched

@@ -39,7 +39,6 @@ SAVED: dict[str, Callable[[str], str | bytes]] = {
     "byte order mark": lambda text: text.encode("utf-8-sig"),
     "UTF-16": lambda text: text.encode("utf-16"),
     "UTF-16 of Windows": lambda text: text.replace("\n", "\r\n").encode("utf-16"),
-    "UTF-16 without a mark": lambda text: text.encode("utf-16-le"),
     "JSON": as_json,
     "ConfigMap": in_config_map,
     "ConfigMap with a document marker": lambda text: "---\n" + in_config_map("---\n" + text),
@@ -66,6 +65,7 @@ CAUSES: dict[str, tuple[Callable[[str], str | bytes], str]] = {
     "no-break space": (lambda text: text.replace("kind: ", "kind:\u00a0"), "replace it with a space"),
     "tab": (lambda text: text.replace("  - name", "\t- name", 1), "not tabs"),
     "Latin-1": (lambda text: f"# für\n{text}".encode("latin-1"), "save the file as UTF-8"),
+    "UTF-16 without a mark": (lambda text: text.encode("utf-16-le"), "save it as UTF-8"),
     "gzip": (lambda text: gzip.compress(text.encode()), "unpack it first"),
     "Helm template": (lambda text: "{{- if .Values.policy }}\n" + text + "{{- end }}\n", "render it first"),
 }

@@ -4,6 +4,7 @@ import mmap
 import os
 import re
 import signal
+import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -16,10 +17,13 @@ from tests.support.platforms import needs_proc
 from webhook.admission.server.settings import ServeSettings
 from webhook.common.runtime import process
 
+EXECUTED = (sys.executable, "-m", "webhook")
+"""A forked server has imported prometheus_client before it could turn on the multiprocess mode."""
+
 
 @needs_proc
 def test_metrics_sum_all_workers_and_survive_their_replacement(tmp_path: Path) -> None:
-    with WebhookServer(tmp_path, "--workers=2") as server:
+    with WebhookServer(tmp_path, "--workers=2", program=EXECUTED) as server:
         first, second = server.worker, *wait_for("two workers", lambda: server.workers()[1:])
         for pid, reviews in ((first, 2), (second, 3)):
             with suspended(pid):
@@ -33,6 +37,8 @@ def test_metrics_sum_all_workers_and_survive_their_replacement(tmp_path: Path) -
         with suspended(second):
             assert server.serves_review()
             assert server.reviews_seen() == 6
+        assert server.metric("certificate_expires_in_seconds") > 0
+        assert (server.metric("policy_rules"), server.metric("connections") >= 0) == (0, True)
         assert server.stop() == 0
 
 
@@ -55,7 +61,7 @@ def test_workers_do_not_mix_up_the_reviews_that_they_receive(tmp_path: Path) -> 
             for n in range(150):
                 exchange_review(connection, f"{number}-{n}-" + "x" * (number % 7))
 
-    with WebhookServer(tmp_path, "--workers=2") as server, ThreadPoolExecutor(12) as clients:
+    with WebhookServer(tmp_path, "--workers=2", program=EXECUTED) as server, ThreadPoolExecutor(12) as clients:
         wait_for("two workers", lambda: server.workers()[1:])
         list(clients.map(client, range(12)))
         assert server.errors("bad_request") == 0
@@ -69,7 +75,7 @@ def test_memory_and_cpu_time_are_those_of_all_workers(tmp_path: Path) -> None:
     def resident_bytes() -> int:
         return sum(int(Path(f"/proc/{pid}/statm").read_text().split()[1]) for pid in server.workers()) * mmap.PAGESIZE
 
-    with WebhookServer(tmp_path, "--workers=3") as server:
+    with WebhookServer(tmp_path, "--workers=3", program=EXECUTED) as server:
         wait_for("three workers", lambda: server.workers()[2:])
         wait_for("their memory", lambda: usage("resident_memory_bytes") == pytest.approx(resident_bytes(), rel=0.1))
         assert usage("cpu_seconds_total") > 0

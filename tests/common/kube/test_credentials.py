@@ -34,7 +34,6 @@ def authorization_header(connect: Connect, tls: CertificateFiles | None, user: d
     ("user", "authorization"),
     [
         ({}, None),
-        ({"auth-provider": {"name": "gcp", "config": {"access-token": SECRET}}}, f"Bearer {SECRET}"),
         ({"token": SECRET, "as": "another"}, f"Bearer {SECRET}"),
         ({"username": "jürgen", "password": "x"}, "Basic " + b64encode("jürgen:x".encode()).decode()),
         ({"token": SECRET, "exec": {"command": "false"}}, f"Bearer {SECRET}"),

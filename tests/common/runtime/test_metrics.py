@@ -1,16 +1,11 @@
 """Test that metrics are declared completely, and that their series exist from the start."""
 
 import itertools
-import tomllib
 from collections.abc import Mapping
-from importlib.metadata import version
 from typing import get_args
 
 import pytest
-from packaging.requirements import Requirement
-from packaging.version import Version
 
-from testbed import ROOT
 from tools.docs.metrics_page import roles
 from webhook.common.runtime.metrics import Metric, MetricsRegistry
 from webhook.controller.certificates import metrics as certificates
@@ -59,12 +54,3 @@ def test_series_exist_from_the_start_if_all_label_values_are_known() -> None:
     text = registry.text().decode()
     assert text.count("habitat_webhook_a_total{") == 4
     assert "habitat_webhook_b_total{" not in text
-
-
-def test_untested_releases_of_prometheus_client_are_excluded() -> None:
-    """Shared metrics replace a name that is not documented, so a release can change it without notice."""
-    dependencies = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["dependencies"]
-    [allowed] = (r.specifier for r in map(Requirement, dependencies) if r.name == "prometheus-client")
-    tested = Version(version("prometheus-client"))
-    assert tested in allowed
-    assert f"{tested.major}.{tested.minor + 1}" not in allowed

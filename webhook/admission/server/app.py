@@ -15,7 +15,6 @@ from werkzeug.wsgi import get_content_length, get_input_stream
 
 from webhook.admission.request import ReviewError, ReviewTooLargeError
 from webhook.admission.server.errors import JSON, ErrorKind, RequestError
-from webhook.admission.server.lean_flask import FinalResponse, PathRoutedFlask
 from webhook.admission.server.recorder import ErrorRecorder
 from webhook.admission.server.reviewer import Reviewer
 from webhook.common.runtime.log import format_stack
@@ -77,12 +76,12 @@ def _read_body(environ: WSGIEnvironment) -> bytes:
 
 def _review_response(body: bytes) -> Response:
     """Return a response with status 200. The body is already bytes, so Werkzeug does not need to wrap it."""
-    return FinalResponse(body, content_type=JSON, direct_passthrough=True)
+    return Response(body, content_type=JSON, direct_passthrough=True)
 
 
 def _create_flask(errors: ErrorRecorder) -> Flask:
     """Return an application without routes. It counts each error, and responds with a Status as Kubernetes does."""
-    app = PathRoutedFlask(__name__, static_folder=None)
+    app = Flask(__name__, static_folder=None)
     app.config["PROVIDE_AUTOMATIC_OPTIONS"] = False
     app.url_map.merge_slashes = False
 

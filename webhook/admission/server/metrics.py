@@ -45,8 +45,8 @@ _DURATION_BUCKETS = (0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025,
 class ServeMetrics:
     """The metrics of all workers."""
 
-    def __init__(self, workers: int = 1) -> None:
-        self.exposition = registry = MetricsRegistry(workers)
+    def __init__(self) -> None:
+        self.exposition = registry = MetricsRegistry()
         self._declare_review_metrics(registry)
         self._declare_namespace_metrics(registry)
         self._declare_policy_metrics(registry)
@@ -66,7 +66,7 @@ class ServeMetrics:
         )
         self._in_flight = registry.sum("in_flight_requests", "Requests that are being received or processed.")
         self._connections = registry.sum("connections", "Open connections.")
-        self._per_worker_gauges: dict[Gauge, Callable[[], float]] = {}
+        self._sources: dict[Gauge, Callable[[], float]] = {}
 
     def _declare_review_metrics(self, registry: MetricsRegistry) -> None:
         reviews = registry.counter(
@@ -151,22 +151,20 @@ class ServeMetrics:
     def watch_server(
         self, certificate: Certificate, *, in_flight: Callable[[], int], connections: Callable[[], int]
     ) -> None:
-        """Set the functions that provide the values of gauges when they are scraped."""
-        self._expiry.set_function(certificate.expires_in)
-        self._lifetime.set_function(certificate.lifetime)
-        self._per_worker_gauges = {self._in_flight: in_flight, self._connections: connections}
-
-    def refresh(self) -> None:
-        """Publish this worker's share of each sum, for scrapes that another worker serves. Call this once a second."""
-        for gauge, read_value in self._per_worker_gauges.items():
-            gauge.set(read_value())
-        self.exposition.refresh()
+        """Set the functions that provide the values of gauges about the server."""
+        self._sources |= {self._expiry: certificate.expires_in, self._lifetime: certificate.lifetime}
+        self._sources |= {self._in_flight: in_flight, self._connections: connections}
 
     def watch_namespaces(self, namespaces: NamespaceCache) -> None:
         """Set the functions that provide the values of gauges about namespaces."""
-        self._namespaces.set_function(lambda: len(namespaces))
-        self._namespaces_synced.set_function(lambda: namespaces.synced)
-        self._namespaces_age.set_function(namespaces.age)
+        self._sources |= {self._namespaces: lambda: len(namespaces), self._namespaces_age: namespaces.age}
+        self._sources[self._namespaces_synced] = lambda: namespaces.synced
+
+    def refresh(self) -> None:
+        """Publish the gauges of this worker, also for scrapes that another one serves. Call this once a second."""
+        for gauge, read_value in self._sources.items():
+            gauge.set(read_value())
+        self.exposition.refresh()
 
     def text(self) -> bytes:
         """Return the metrics in Prometheus' text format."""

@@ -4,17 +4,17 @@ import contextlib
 import gc
 import os
 import signal
-from pathlib import Path
 from typing import Any
 from wsgiref.types import WSGIApplication
 
 from gunicorn.app.base import BaseApplication
+from prometheus_client.multiprocess import mark_process_dead
 
 from webhook.admission.server.service import WebhookService
 from webhook.admission.server.settings import ServeSettings
 from webhook.admission.server.worker import EventLoopWorker
 from webhook.common.runtime.log import JsonHandler, Log
-from webhook.common.runtime.process import tune_for_serving
+from webhook.common.runtime.process import memory_folder, tune_for_serving
 
 _HEARTBEAT_TIMEOUT_SECONDS = 30
 """The arbiter replaces a worker that does not respond for this long."""
@@ -24,8 +24,6 @@ _EXIT_SECONDS = 5
 
 _GC_THRESHOLD = 10_000
 """Garbage collection runs after this many new objects. By default, it would run several times in a large review."""
-
-_SHARED_MEMORY = Path("/dev/shm")  # noqa: S108 - for the heartbeat file, which a slow disk could stall
 
 
 class Server(BaseApplication):  # type: ignore[misc]  # gunicorn ships no types
@@ -37,7 +35,7 @@ class Server(BaseApplication):  # type: ignore[misc]  # gunicorn ships no types
     def __init__(self, settings: ServeSettings) -> None:
         self.service = WebhookService(settings)
         self._settings = settings
-        self._metric_rows: dict[EventLoopWorker, int] = {}
+        self._workers: set[EventLoopWorker] = set()
         super().__init__()
 
     def load_config(self) -> None:
@@ -49,11 +47,11 @@ class Server(BaseApplication):  # type: ignore[misc]  # gunicorn ships no types
             "timeout": _HEARTBEAT_TIMEOUT_SECONDS,
             "graceful_timeout": int(settings.shutdown_delay + settings.drain_timeout + _EXIT_SECONDS),
             "control_socket_disable": True,
-            "worker_tmp_dir": str(_SHARED_MEMORY) if os.access(_SHARED_MEMORY, os.W_OK) else None,
+            "worker_tmp_dir": memory_folder(),  # A slow disk could stall the heartbeat file.
             "logconfig_dict": _logging_config(settings.log_level),
             "when_ready": self._when_ready,
-            "pre_fork": self._pre_fork,
-            "post_fork": self._post_fork,
+            "pre_fork": lambda _arbiter, worker: self._workers.add(worker),
+            "post_fork": lambda _arbiter, _worker: tune_for_serving(),
             "child_exit": self._child_exit,
         }.items():
             self.cfg.set(name, value)
@@ -73,21 +71,15 @@ class Server(BaseApplication):  # type: ignore[misc]  # gunicorn ships no types
     def _forward_hangup(self, _number: int, _frame: object) -> None:
         """Toggle debug logging in the running workers, and in those that are forked later."""
         self.service.log.toggle_debug()
-        for worker in self._metric_rows:
+        for worker in self._workers:
             if isinstance(worker.pid, int):  # It is a placeholder until the fork has returned.
                 with contextlib.suppress(ProcessLookupError):
                     os.kill(worker.pid, signal.SIGHUP)
 
-    def _pre_fork(self, _arbiter: object, worker: EventLoopWorker) -> None:
-        """Give a new worker the first row of the shared metrics that no other worker has."""
-        self._metric_rows[worker] = min(set(range(self.cfg.workers)) - set(self._metric_rows.values()))
-
-    def _post_fork(self, _arbiter: object, worker: EventLoopWorker) -> None:
-        self.service.metrics.exposition.storage.select_row(self._metric_rows[worker])
-        tune_for_serving()
-
     def _child_exit(self, _arbiter: object, worker: EventLoopWorker) -> None:
-        del self._metric_rows[worker]
+        self._workers.remove(worker)
+        if self._settings.worker_count() > 1:
+            mark_process_dead(worker.pid)  # type: ignore[no-untyped-call]
 
 
 def _logging_config(log_level: str) -> dict[str, Any]:

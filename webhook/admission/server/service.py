@@ -4,6 +4,7 @@ import os
 import socket
 from collections.abc import Sequence
 from datetime import datetime
+from itertools import count
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -50,7 +51,7 @@ class WebhookService:
         self.shutdown_delay = settings.shutdown_delay
         self.drain_timeout = settings.drain_timeout
         self.log = Log(settings.log_level)
-        self.metrics = ServeMetrics(settings.worker_count())
+        self.metrics, self._policy_generations = ServeMetrics(), count(1)
         self._readiness: dict[str, Probe] = {}
         self.certificate = Certificate(
             settings.tls_cert,
@@ -217,7 +218,7 @@ class WebhookService:
     def _on_policy_loaded(self, policy: Policy) -> None:
         rules = len(policy.document.rules)
         self.metrics.policy_loaded.inc()
-        self.metrics.policy_generation.inc()
+        self.metrics.policy_generation.set(next(self._policy_generations))
         self.metrics.policy_rules.set(rules)
         self.metrics.policy_error.set(0)
         self.log("info", "policy loaded", path=self.settings.policy, generation=policy.generation, rules=rules)

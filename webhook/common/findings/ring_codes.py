@@ -5,6 +5,10 @@ from enum import Enum
 from webhook.common.findings.links import DOCS_URL, MOVE_TO_VOLUME
 from webhook.common.findings.model import FindingKind, Severity, Trait
 
+WHOLE_SECONDS = 10.0
+"""A split ring counts as whole when no member has suspected another for this long. A member that was introduced across
+a broken network is suspected after its next probe (testbed/supervisor.md#membership)."""
+
 _BY_CONTROLLER = "The controller repairs this within seconds: check that it runs."
 WITHOUT_KEY = (
     "Without the key, there is no healing, and a leader group has no held elections, failover by data, or switchover."
@@ -180,7 +184,10 @@ class RingCode(FindingKind, Enum):
         "RingSplit",
         Severity.ERROR,
         "The rest of the ring considers running Supervisors dead, for example after a network failure.",
-        _BY_CONTROLLER + " If the ring stays split, allow UDP and TCP port 9638 between its pods.",
+        (
+            f"{_BY_CONTROLLER} This finding ends when the repair has held for {WHOLE_SECONDS:.0f} seconds. If the ring "
+            "stays split, allow UDP and TCP port 9638 between its pods."
+        ),
         Trait.REPAIRED,
     )
     NOT_JOINED = (

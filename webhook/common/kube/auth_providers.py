@@ -34,10 +34,9 @@ _MAX_REQUESTS = 10
 def provider_authorization(user: Entry) -> Callable[[], str]:
     """Return a function that returns the current Authorization header. Both raise ConfigError."""
     provider = user.child("auth-provider")
-    if provider.text("name") == "oidc":
-        return _OidcProvider(provider.child("config"))
-    authorization = _legacy_authorization(provider)
-    return lambda: authorization
+    if (name := provider.text("name")) != "oidc":
+        raise provider.error(f"has the `auth-provider` {name!r}, which kubectl does not support; use `oidc`, or `exec`")
+    return _OidcProvider(provider.child("config"))
 
 
 class _OidcProvider:
@@ -157,28 +156,6 @@ def _mappings(root: yaml.Node | None) -> Iterator[yaml.Node]:
 
 def _quoted(text: str) -> yaml.Node:
     return yaml.ScalarNode("tag:yaml.org,2002:str", text, style='"')
-
-
-def _legacy_authorization(provider: Entry) -> str:
-    """Return the header for the provider `gcp`, which kubectl has removed, and the `kubernetes` package still has."""
-    from kubernetes.client import Configuration
-    from kubernetes.config.kube_config import KubeConfigLoader
-
-    configuration = Configuration()
-    kubeconfig = {
-        "current-context": "it",
-        "contexts": [{"name": "it", "context": {"cluster": "it", "user": "it"}}],
-        "clusters": [{"name": "it", "cluster": {}}],
-        "users": [{"name": "it", "user": {"auth-provider": provider.fields}}],
-    }
-    try:
-        KubeConfigLoader(kubeconfig).load_and_set(configuration)  # type: ignore[no-untyped-call]  # it ships no types
-        authorization = string(mapping(configuration.auth_settings(), "BearerToken"), "value")
-    except Exception as error:  # noqa: BLE001 - the package lets errors of several HTTP libraries pass
-        raise _no_token(provider, type(error).__name__) from None
-    if not authorization:
-        raise provider.error(f"has the unknown `auth-provider` {provider.text('name')!r}; use `oidc`, or `exec`")
-    return authorization
 
 
 def _no_token(user: Entry, reason: str) -> ConfigError:

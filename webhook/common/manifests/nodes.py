@@ -121,9 +121,8 @@ def _syntax_error(error: Exception, text: str, source: str, first_line: int) -> 
     """Return the error with its line, which libyaml does not report for unprintable characters."""
     if unprintable := find_unprintable(text):
         line, column, problem = unprintable
-        return UnreadableInputError(
-            source, problem, line=first_line + line, column=column, advice="escape it in double quotes"
-        )
+        advice = "if the file is UTF-16, save it as UTF-8" if "\0" in text[:2] else "escape it in double quotes"
+        return UnreadableInputError(source, problem, line=first_line + line, column=column, advice=advice)
     mark = getattr(error, "problem_mark", None) or getattr(error, "context_mark", None)
     problem = getattr(error, "problem", None) or getattr(error, "context", None) or "not YAML"
     line, column = (mark.line, mark.column) if mark else (0, 0)

@@ -28,11 +28,10 @@ def refuse_windows(command: str) -> None:
 
 
 def use_unix_output() -> None:
-    """Print UTF-8 and line feeds on Windows too, where Python would write a code page and CRLF to a pipe or file."""
-    for stream in (sys.stdout, sys.stderr) if _IS_WINDOWS else ():
+    """Print UTF-8 and line feeds, as kubectl does. Python would use the locale, or a code page and CRLF on Windows."""
+    for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):
-            encoding = stream.encoding if os.environ.get("PYTHONIOENCODING") else "utf-8"
-            stream.reconfigure(encoding=encoding, errors=stream.errors, newline="\n")
+            stream.reconfigure(encoding="utf-8", errors=stream.errors, newline="\n")
 
 
 def is_closed_pipe(error: OSError) -> bool:

@@ -1,8 +1,12 @@
-"""Read the limits of this process, and tune it for serving."""
+"""Read the limits of this process, and prepare it for serving."""
 
+import atexit
 import contextlib
 import ctypes
+import os
+import shutil
 import sys
+import tempfile
 from pathlib import Path
 
 _CPU_MAX_FILE = Path("/sys/fs/cgroup/cpu.max")
@@ -46,3 +50,19 @@ def tune_for_serving() -> None:
     if mallopt := getattr(ctypes.CDLL(None), "mallopt", None):
         mallopt(_M_MMAP_THRESHOLD, _MMAP_THRESHOLD_BYTES)
         mallopt(_M_TRIM_THRESHOLD, 2 * _MMAP_THRESHOLD_BYTES)
+
+
+def memory_folder() -> str | None:
+    """Return a writable folder whose files are in memory, or None if there is none."""
+    folder = "/dev/shm"  # noqa: S108 - callers create private names in it
+    return folder if os.access(folder, os.W_OK) else None
+
+
+def share_metrics() -> None:
+    """Turn on the multiprocess mode of prometheus_client, which reads this variable when it is first imported.
+
+    See https://prometheus.github.io/client_python/multiprocess/.
+    """
+    folder = os.environ["PROMETHEUS_MULTIPROC_DIR"] = tempfile.mkdtemp(prefix="habitat-metrics-", dir=memory_folder())
+    owner = os.getpid()  # The forked workers run this handler, too.
+    atexit.register(lambda: os.getpid() == owner and shutil.rmtree(folder))

@@ -1,36 +1,14 @@
-"""Print output for people in the terminal's encoding, and output for programs in UTF-8."""
+"""Print data, warnings, and notes."""
 
-import codecs
-import io
 import os
-import sys
 
 import click
 
 from webhook.common.text import escape_controls
 
-_SUBSTITUTES = str.maketrans(
-    {"…": "...", "←": "<-", "≤": "<=", "≥": ">=", "⏎": "\\n", "│": "|", "├": "|", "└": "`", "─": "-"}
-)
-
-
-def tolerate_any_encoding() -> None:
-    """Let standard output and standard error substitute the characters that their encoding lacks."""
-    codecs.register_error("substitute", _substitute)
-    for stream in (sys.stdout, sys.stderr):
-        if isinstance(stream, io.TextIOWrapper) and codecs.lookup(stream.encoding).name != "utf-8":
-            stream.reconfigure(errors="substitute")
-
-
-def _substitute(error: UnicodeError) -> tuple[str, int]:
-    if not isinstance(error, UnicodeEncodeError):
-        raise error
-    text = error.object[error.start : error.end].translate(_SUBSTITUTES)
-    return text.encode("ascii", "backslashreplace").decode(), error.end
-
 
 def echo_data(text: str, *, nl: bool = True) -> None:
-    """Print a manifest or other data in UTF-8, whatever the locale, because a substitute would change it."""
+    """Print a manifest or other data exactly, with any escape sequences and undecodable bytes that it has."""
     click.echo(text.encode(errors="surrogateescape"), nl=nl)
 
 

@@ -9,7 +9,7 @@ from typing import Any
 
 from webhook.common.findings.event_reasons import EventReason
 from webhook.common.findings.model import Finding
-from webhook.common.findings.ring_codes import RingCode
+from webhook.common.findings.ring_codes import WHOLE_SECONDS, RingCode
 from webhook.common.names.rings import Ring
 from webhook.controller.core.reconciliation import Reconciliation
 from webhook.controller.core.services import ServiceReconciler
@@ -32,10 +32,6 @@ DEBOUNCE_SECONDS = 5.0
 
 _WITHOUT_EVENT = {RingCode.SPLIT, RingCode.NOT_JOINED, RingCode.ELECTION_OPEN, RingCode.NO_ANSWER}
 """These cause no Event, because the controller repairs them, or soon knows more."""
-
-_WHOLE_SECONDS = 10.0
-"""A split ring counts as whole when no member has suspected another for this long. A member that was introduced across
-a broken network is suspected after its next probe (testbed/supervisor.md#membership)."""
 
 _NOTICE_SECONDS = 14.0
 """A split is found about this long after the network has failed, when a member first considers another one dead."""
@@ -181,7 +177,7 @@ class StateReconciler:
         if disturbed:
             return replace(split, whole_since=None)
         whole_since = split.whole_since or now
-        if now - whole_since < _WHOLE_SECONDS:
+        if now - whole_since < WHOLE_SECONDS:
             return replace(split, whole_since=whole_since)
         seconds = whole_since - split.since
         self.metrics.heal_seconds.observe(seconds)
@@ -205,7 +201,7 @@ class StateReconciler:
         summary = self._summaries.get(ring)
         if summary is None or summary.split is None or summary.split.whole_since is None:
             return None
-        remaining = summary.split.whole_since + _WHOLE_SECONDS - time.time()
+        remaining = summary.split.whole_since + WHOLE_SECONDS - time.time()
         if remaining > 0:
             return remaining
         self.request_round(ring)

@@ -7,7 +7,7 @@ Each part imports only the parts that are listed after it:
   workload follows, and `naming` derives image names from packages.
 - `habitat/` finds packages in Builder or in local files, verifies them, and reads them.
 - `oci/` writes image archives and talks to registries. It has no Habitat types.
-- `http`, `retry`, `cache`, `parallel`, `progress`, and `text_file` are shared utilities.
+- `http`, `retry`, `cache`, `parallel`, and `progress` are shared utilities.
 
 The `__init__` modules import nothing, so that the controller and `inject` load only the modules that they use.
 

@@ -3,6 +3,7 @@
 import random
 import time
 from collections.abc import Collection, Iterable, Mapping
+from functools import partial
 from http import HTTPStatus
 from typing import Any
 from urllib.parse import quote
@@ -105,7 +106,7 @@ class BuilderClient:
         self._api_url = self.url if "/" in self.url.partition("://")[2] else f"{self.url}/v1"
         self._headers = {"Accept": "application/json"} | ({"Authorization": f"Bearer {token}"} if token else {})
         self.http = http or HttpClient()
-        self._retries = RETRY_POLICY.retries if retry else 0
+        self._retries = retry
         self._spacing = spacing
         self._setting = setting
         self._next_request_at = 0.0
@@ -208,20 +209,15 @@ class BuilderClient:
         if self._failure_seconds >= MAX_FAILURE_SECONDS:
             message = f"skipped {subject}, because too many requests to {self.url} have failed; try again"
             raise BuilderError(message, transient=True)
-        started = time.monotonic()
-        failures = 0
-        while True:
-            try:
-                return self._send(path, statuses, f"target={target or self.target}")
-            except BuilderError as error:
-                if not error.transient or not self._retries:
-                    raise
-                elapsed = time.monotonic() - started
-                if failures == self._retries or elapsed >= MAX_FAILURE_SECONDS:
-                    self._failure_seconds += max(_MIN_SECONDS_PER_FAILURE, elapsed)
-                    raise
-                time.sleep(RETRY_POLICY.delay(failures, error.retry_after))
-                failures += 1
+        send, started = partial(self._send, path, statuses, f"target={target or self.target}"), time.monotonic()
+        if not self._retries:
+            return send()
+        try:
+            return RETRY_POLICY.retrying(is_transient, seconds=MAX_FAILURE_SECONDS)(send)
+        except BuilderError as error:
+            if error.transient:
+                self._failure_seconds += max(_MIN_SECONDS_PER_FAILURE, time.monotonic() - started)
+            raise
 
     def _list_latest(self, origin: str, channel: str) -> Mapping[str, Any] | None:
         """Return the latest release of each package in a channel, by package name.
@@ -338,3 +334,8 @@ class BuilderClient:
 
 def _join_path(*parts: str) -> str:
     return "/".join(quote(part, safe="") for part in parts)
+
+
+def is_transient(outcome: object) -> bool:
+    """Return whether the result or the error of a request calls for a retry."""
+    return isinstance(outcome, BuilderError) and outcome.transient

@@ -6,12 +6,11 @@ import socket
 import threading
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from functools import partial
 from http import HTTPStatus
 from pathlib import Path
 from weakref import WeakSet
 
-from webhook.packages.images.habitat.builder_client import BuilderClient, BuilderError
+from webhook.packages.images.habitat.builder_client import BuilderClient, BuilderError, is_transient
 from webhook.packages.images.http import HttpRequestError, Response
 from webhook.packages.images.progress import Advance
 from webhook.packages.images.retry import RetryPolicy
@@ -53,23 +52,13 @@ class Downloader:
         file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
         part = file.with_name(f"{file.name}.{random.getrandbits(64):x}.part")
         try:
-            if not self._with_retries(partial(self._attempt, part, path, advance)):
+            if not RETRY_POLICY.retrying(is_transient, sleep=self._stopped.wait)(self._attempt, part, path, advance):
                 return None
             result = verify(part)
             part.replace(file)
             return result
         finally:
             part.unlink(missing_ok=True)
-
-    def _with_retries(self, attempt: Callable[[], bool]) -> bool:
-        for failures in range(RETRY_POLICY.retries):
-            try:
-                return attempt()
-            except BuilderError as error:
-                if not error.transient:
-                    raise
-                self._stopped.wait(RETRY_POLICY.delay(failures, error.retry_after))
-        return attempt()
 
     def _attempt(self, part: Path, path: Sequence[str], advance: Advance) -> bool:
         """Try the download once, and return whether Builder has the file."""

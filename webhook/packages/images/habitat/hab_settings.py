@@ -11,9 +11,9 @@ from pathlib import Path
 
 import rtoml
 
+from webhook.common.manifests.encoding import read_text
 from webhook.common.runtime.platform import user_id
 from webhook.packages.images.habitat.defaults import PUBLIC_URL, parse_builder_url
-from webhook.packages.images.text_file import read_text
 
 _SETTINGS = "etc/cli.toml"
 

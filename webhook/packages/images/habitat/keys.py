@@ -10,9 +10,9 @@ from pathlib import Path
 from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 
+from webhook.common.manifests.encoding import read_text
 from webhook.common.text import quote_value
 from webhook.packages.images.habitat.errors import PackageError
-from webhook.packages.images.text_file import read_text
 
 _FORMAT = "SIG-PUB-1"
 _NAME = re.compile(r"(?P<origin>[a-z0-9][a-z0-9_-]*)-(?P<revision>[0-9]{14})", re.ASCII)

@@ -9,12 +9,12 @@ import re
 from dataclasses import dataclass
 from pathlib import Path
 
+from webhook.common.manifests.encoding import read_text
 from webhook.common.text import list_names, quote_value
 from webhook.packages.images.habitat.defaults import TARGETS
 from webhook.packages.images.habitat.errors import PackageError
 from webhook.packages.images.habitat.hart import Hart
 from webhook.packages.images.habitat.ident import Ident
-from webhook.packages.images.text_file import read_text
 
 _REPORT = "last_build.env"
 _RELEASE = re.compile(r"-([0-9]{14})-")

@@ -6,6 +6,7 @@ from functools import partial
 from ipaddress import ip_address
 
 from webhook.common.commands import command
+from webhook.common.manifests.encoding import read_text
 from webhook.common.objects.image_reference import ImageReference
 from webhook.packages.images.http import HttpClient, HttpRequestError
 from webhook.packages.images.oci.errors import RegistryError
@@ -13,7 +14,6 @@ from webhook.packages.images.oci.registry import api_url
 from webhook.packages.images.oci.repository import Repository
 from webhook.packages.images.oci.session import RegistrySession
 from webhook.packages.images.oci.user_credentials import certificate_files, find_credential
-from webhook.packages.images.text_file import read_text
 
 
 def connect(

@@ -11,6 +11,8 @@ from http import HTTPStatus
 from typing import BinaryIO
 from urllib.parse import quote, urljoin
 
+from tenacity import RetryCallState
+
 from webhook.common.text import quote_value
 from webhook.packages.images.http import HttpRequestError, Response
 from webhook.packages.images.oci.errors import RegistryError, RejectedRequestError, error_reason
@@ -157,23 +159,21 @@ class Repository:
         `position` returns the number of bytes that have been transferred. An attempt that makes progress resets the
         backoff.
         """
-        failures, last_position = 0, position()
-        while True:
-            try:
-                response = attempt()
-            except HttpRequestError as error:
-                if error.advice or failures == RETRY_POLICY.retries:
-                    raise RegistryError(f"{self.host} {error}; {error.advice or 'try again later'}") from None
-                retry_after = 0.0
-            else:
-                if response.status not in _TRANSIENT_STATUSES or failures == RETRY_POLICY.retries:
-                    return response
-                retry_after = response.retry_after
-            if position() > last_position:
-                failures, last_position = 0, position()
-            if self.stop.wait(RETRY_POLICY.delay(failures, retry_after)):
-                raise StoppedError
-            failures += 1
+        positions = [position()]
+
+        def restart_after_progress(state: RetryCallState) -> None:
+            if position() > positions[-1]:
+                positions.append(position())
+                state.attempt_number = 1
+
+        try:
+            return RETRY_POLICY.retrying(_is_transient, after=restart_after_progress, sleep=self._sleep)(attempt)
+        except HttpRequestError as error:
+            raise RegistryError(f"{self.host} {error}; {error.advice or 'try again later'}") from None
+
+    def _sleep(self, seconds: float) -> None:
+        self.stop.wait(seconds)
+        self.raise_if_stopped()
 
     def status_error(self, response: Response) -> RejectedRequestError:
         """Return the error for an unexpected status, including the registry's explanation."""
@@ -189,3 +189,9 @@ class Repository:
 
     def _manifest_url(self, tag: str) -> str:
         return f"{self.url}/manifests/{quote(tag, safe=':')}"
+
+
+def _is_transient(outcome: object) -> bool:
+    if isinstance(outcome, Response):
+        return outcome.status in _TRANSIENT_STATUSES
+    return isinstance(outcome, HttpRequestError) and not outcome.advice

@@ -16,13 +16,13 @@ from pathlib import Path
 from typing import Any
 
 from webhook.common.commands import command
+from webhook.common.manifests.encoding import read_text
 from webhook.common.objects.image_reference import DOCKER_HUB
 from webhook.common.runtime.platform import find_program, host_as_file_name, user_id
 from webhook.common.text import escape_controls
 from webhook.packages.images.oci.errors import RegistryError
 from webhook.packages.images.oci.registry import AllowedRegistries, api_url, parse_auths
 from webhook.packages.images.oci.session import encode_credential
-from webhook.packages.images.text_file import read_text
 
 _DOCKER_HUB_SERVER = "https://index.docker.io/v1/"
 """The name of Docker Hub in Docker's files and credential helpers."""
