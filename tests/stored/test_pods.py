@@ -11,8 +11,8 @@ from tests.stored import load, load_archives
 from webhook.common.findings.model import Severity
 from webhook.common.names.rings import Ring
 from webhook.diagnosis.doctor.examine import Examiner
-from webhook.diagnosis.erased_files import may_bypass_volume
 from webhook.diagnosis.explain.installation_context import DEFAULT_INSTALLATION
+from webhook.diagnosis.old_pods import may_bypass_volume
 from webhook.inject import known_scripts, record, shutdown, uninject
 from webhook.inject.annotations.binds import ServiceBind
 from webhook.inject.annotations.config_from_env import template_variables

@@ -8,7 +8,7 @@ from tests.stored import load
 from webhook.rings.binds.problems import BindProblem
 from webhook.rings.core import service
 from webhook.rings.leaders import record
-from webhook.rings.leaders.effects.leader_label import Claim, read_claims
+from webhook.rings.leaders.effects.labels import Claim, read_claims
 from webhook.rings.leaders.record import Copy, Origin, Record
 from webhook.rings.reporting import health_json, service_state, unready
 from webhook.rings.reporting.health import AgeCause, NameSample, RingHealth, UnknownKey

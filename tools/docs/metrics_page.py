@@ -12,11 +12,11 @@ import yaml
 from webhook.admission.server.metrics import ServeMetrics
 from webhook.common.runtime.metrics import PREFIX, Metric, MetricsRegistry
 from webhook.controller.certificates.metrics import CertificateMetrics
-from webhook.controller.follow.metrics import FollowMetrics
+from webhook.controller.follow.channels import FollowMetrics
 from webhook.controller.metrics import ControllerMetrics
 from webhook.controller.reporting import group_metrics
 from webhook.controller.uninjected import UninjectedMetrics
-from webhook.packages.images.service.metrics import ImageBuilderMetrics
+from webhook.packages.images.service.jobs import ImageBuilderMetrics
 
 RULES = Path(__file__).parents[2] / "deploy" / "chart" / "dashboards" / "alerts.yaml"
 INTRODUCTION = """\

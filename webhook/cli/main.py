@@ -22,7 +22,7 @@ _SECTIONS = {
             "webhook.cli.commands.playground:playground",
             "Try the webhook in a browser, without a cluster.",
         ),
-        "new": ("webhook.cli.commands.new:new", "Print a Deployment and a Service for a Habitat package."),
+        "new": ("webhook.cli.commands.new.command:new", "Print a Deployment and a Service for a Habitat package."),
         "convert": (
             "webhook.cli.commands.convert:convert",
             "Convert the archived operator's Habitat objects to plain workloads.",

@@ -16,16 +16,13 @@ from webhook.common.objects.owners import Workload
 from webhook.common.objects.raw import mapping
 from webhook.diagnosis.explain.resources import BY_KIND, POD
 from webhook.diagnosis.formatting import format_timestamp
+from webhook.diagnosis.old_pods import BYPASS_ADVICE, MAY_BYPASS_VOLUME
 from webhook.rings.core.pod_parser import pod_owner
 
 RESTARTED_AT = "kubectl.kubernetes.io/restartedAt"
 
 _FIELD_MANAGER = "habitat-webhook-doctor"
 _BREAKS_ON_NEW_LEADER = "its package does not survive a change of leader: back up the data before you restart it"
-_MAY_BYPASS_VOLUME = (
-    "its newest data may be in an emptyDir instead of its volume, and a rollout would discard that: "
-    f"first follow {DOCS_URL}/upgrade-uninstall.md#save-the-data-behind-a-replaced-link"
-)
 _LOSES_DATA = (
     "its data is on no volume, so a restart deletes it. If it is a cache, or keeps its data elsewhere, run kubectl "
     f"rollout restart. Otherwise, first follow {MOVE_TO_VOLUME}"
@@ -34,7 +31,6 @@ _WOULD_MOVE = (
     "its new pods would be in another group, without its data: undo the change of the default or the policy, or follow "
     f"{DOCS_URL}/rings.md#move-a-group-to-another-ring"
 )
-BYPASS_ADVICE = _MAY_BYPASS_VOLUME[0].upper() + _MAY_BYPASS_VOLUME[1:]
 
 
 def _obstacle_of_kind(workload: Workload) -> str:
@@ -82,7 +78,7 @@ class RestartTarget:
     def obstacle(self) -> str:
         """The obstacle to restarting this workload. A workload that could not be read is not restarted."""
         if self.may_bypass_volume:
-            return _MAY_BYPASS_VOLUME
+            return MAY_BYPASS_VOLUME
         if self.would_move:
             return _WOULD_MOVE
         if obstacle := _obstacle_of_kind(self.workload):

@@ -8,7 +8,7 @@ The pod carries `scripts/launch.sh` in an annotation, which the kubelet projects
 | `image_files.py` | with an injected emptyDir on /hab/svc or /tmp |
 | `saved_state.py` | in a leader group with data, with `habitat.sh/wait-for-ring`, or if /hab/sup is a volume |
 | `ring_wait.py` | with `habitat.sh/wait-for-ring` |
-| `config_script.py` | with `habitat.sh/config-from-env` |
+| `_config_step` | with `habitat.sh/config-from-env` |
 | `lifecycle.py` | with its own `preStop` hook, or as a native sidecar |
 """
 
@@ -19,13 +19,19 @@ from typing import Any
 from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.keys import AWAITED_MEMBERS, LAUNCH_SCRIPT
 from webhook.common.objects.raw import annotations_of, mapping, sequence, string
-from webhook.inject import config_script, lifecycle, ring_wait, saved_state, volume_owner
-from webhook.inject.annotations.config_from_env import CONFIG_FROM_ENV, LAUNCHER_VARIABLE, build_template
+from webhook.inject import lifecycle, ring_wait, saved_state, volume_owner
+from webhook.inject.annotations.config_from_env import (
+    CONFIG_FROM_ENV,
+    LAUNCHER_VARIABLE,
+    MAX_TYPED_LENGTH,
+    TYPES,
+    build_template,
+)
 from webhook.inject.annotations.consistency import config_variable
 from webhook.inject.annotations.context import Rules
 from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.annotations.spec import SupervisorSpec
-from webhook.inject.annotations.variables import escape_references
+from webhook.inject.annotations.variables import MAX_STRING_BYTES, escape_references
 from webhook.inject.annotations.wrapper import ENTRYPOINT
 from webhook.inject.image_files import Copy
 from webhook.inject.patch import Patch
@@ -45,6 +51,14 @@ _OWN_SHARED_MEMORY = "mount an emptyDir with medium: Memory at /dev/shm"
 _SCRIPT, _LAUNCH, _LAUNCH_AND_STOP = Script("launch.sh"), Script("launch-hab.sh"), Script("launch-stop.sh")
 
 Fields = Mapping[str, Any]
+
+
+_FORMS = "; ".join(f'form["{name}"] = "{form}"' for name, form in TYPES.items())
+_STEP = Script("launch-config.sh")
+_PROGRAM = Script("launch-config.awk")
+
+_EXIT_CODE = "78 # EX_CONFIG"
+"""The code of sysexits.h. Running pods have its name, too, and would count as outdated without it."""
 
 
 def prepare(
@@ -87,7 +101,7 @@ def prepare(
         steps += [saved_state.NEW_MEMBER] if on_volume else []
         steps += [saved_state.report_shared_memory(collector)] if is_replicated else []
     if options.config_from_env:
-        steps.append(config_script.step(spec.service))
+        steps.append(_config_step(spec.service))
     if waits:
         steps.append(ring_wait.step(spec, f"/{SCRIPT_VOLUME}"))
         members = {"fieldPath": f"metadata.annotations['{AWAITED_MEMBERS}']"}
@@ -160,3 +174,16 @@ def desired_variables(spec: SupervisorSpec) -> dict[str, str]:
     if spec.options.config_from_env:
         variables[config_variable(spec.service)] = escape_references(build_template(spec.options))
     return variables | {LAUNCHER_VARIABLE: SCRIPT_PATH}
+
+
+# Write the step of the launch script that puts the values of `habitat.sh/config-from-env` into the configuration.
+#
+# It escapes each text, checks each boolean and number, and fills in the template of
+# `inject/annotations/config_from_env.py`.
+
+
+def _config_step(service: str) -> str:
+    """Return the lines that fill in the configuration of a service, or end the script with a message."""
+    config = config_variable(service)
+    program = _PROGRAM.render(config=config, forms=_FORMS, max_bytes=MAX_STRING_BYTES, max_typed=MAX_TYPED_LENGTH)
+    return _STEP.render(config=config, program=program.rstrip(), exit_code=_EXIT_CODE)

@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.objects.raw import mapping, sequence
 from webhook.common.text import quote_value
-from webhook.inject import gateway_scripts, startup
+from webhook.inject import startup
 from webhook.inject.annotations.context import POD
 from webhook.inject.annotations.flags import UNPROBED_FLAGS
 from webhook.inject.annotations.problems import ProblemCollector
@@ -25,6 +25,7 @@ from webhook.inject.earlier import EarlierChoices
 from webhook.inject.patch import Patch, covers
 from webhook.inject.pod_data import may_have_data
 from webhook.inject.script_facts import NO_SCRIPT, ScriptFacts
+from webhook.inject.scripts import Script
 from webhook.inject.shell import FOR_PROBE, Shell
 from webhook.inject.startup import PROBE_TIMEOUT_SECONDS
 from webhook.inject.target import Target
@@ -49,6 +50,21 @@ _TIMING: Mapping[str, dict[str, Any]] = {
 DATA_LIVENESS_SECONDS = 300
 """The liveness probe of a pod with data fails only after this time. A pod without CPU time looks like one that hangs,
 and a restart loses what was only in memory. A failover may wait for it (`rings/core/liveness.py`)."""
+
+
+WATCH_SECONDS = 30
+"""How long one run of the readiness probe watches a healthy service."""
+
+_WATCH_TIMEOUT_SECONDS = WATCH_SECONDS + 10
+"""The kubelet's limit for that run. It matters only if the script itself is frozen."""
+
+REQUEST_SECONDS = 4.5
+"""The limit for one request. It ends with the fifth pause, just before an HTTP probe would time out."""
+
+_SETUP = Script("gateway.sh").render()
+_ONCE = Script("gateway-once.sh")
+_WATCH = Script("gateway-watch.sh")
+_REQUEST = re.compile(r"^ *(wget .*) &$", re.MULTILINE)
 
 
 class Probe(NamedTuple):
@@ -198,11 +214,11 @@ def _gateway_probe(
     if not needs_command(spec):
         return {"httpGet": {"path": route, "port": spec.options.http_port, "scheme": _scheme(spec).upper()}}, timing
     if name == "readiness":
-        timing = timing | {"timeoutSeconds": gateway_scripts.WATCH_TIMEOUT_SECONDS}
+        timing = timing | {"timeoutSeconds": _WATCH_TIMEOUT_SECONDS}
     timeout = earlier.edited_timeouts.get(f"{name}Probe", timing["timeoutSeconds"])
     wget = wget_command(spec, route, has_token=spec.gateway.has_token)
-    watches = name == "readiness" and timeout >= gateway_scripts.WATCH_TIMEOUT_SECONDS
-    script = gateway_scripts.watch(wget) if watches else gateway_scripts.query_once(wget, timeout)
+    watches = name == "readiness" and timeout >= _WATCH_TIMEOUT_SECONDS
+    script = watch(wget) if watches else query_once(wget, timeout)
     return {"exec": {"command": [shell.path, "-c", script]}}, timing
 
 
@@ -236,3 +252,19 @@ def _gateway_address(spec: SupervisorSpec) -> tuple[str, bool]:
     address = ip_address(listen_host.strip("[]"))
     unreachable = address.is_loopback or (spec.ipv6 and address.version == 4)
     return "127.0.0.1" if address.is_unspecified else listen_host, unreachable
+
+
+def query_once(request: str, seconds: int) -> str:
+    """Return a script that runs a `wget` command once, and fails if that takes longer than `seconds`."""
+    return _SETUP + _ONCE.render(request=request, seconds=seconds)
+
+
+def watch(request: str) -> str:
+    """Return a script that repeats a `wget` command about once a second, and fails as soon as that does."""
+    return _SETUP + _WATCH.render(request=request, limit=round(REQUEST_SECONDS * 100), watch=WATCH_SECONDS * 100)
+
+
+def request_in(script: str) -> str | None:
+    """Return the command that was passed to `query_once` or `watch`, or None for another script."""
+    match = _REQUEST.search(script)
+    return match and match[1]

@@ -23,7 +23,7 @@ from webhook.inject.membership import LEADER_LABEL
 from webhook.rings.core import service
 from webhook.rings.core.pod_parser import ring_pod
 from webhook.rings.core.pods import DELETION_COST, LEADER_MANAGER, RingPod
-from webhook.rings.leaders.effects.leader_label import (
+from webhook.rings.leaders.effects.labels import (
     LEADER_COST,
     LEADS,
     Claim,

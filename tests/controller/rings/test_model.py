@@ -32,7 +32,7 @@ from tests.support.searches import tries
 from webhook.common.names.keys import SWITCHOVER
 from webhook.controller.leaders import labels
 from webhook.rings.core.pods import LEADS, RingPod
-from webhook.rings.leaders.effects.leader_label import LabelChange
+from webhook.rings.leaders.effects.labels import LabelChange
 
 WRITES_PER_CHANGE = 9
 """Each of the first nine pods of a ring is in all of its peer lists, so the ninth pod causes nine writes."""

@@ -13,7 +13,7 @@ from tests.controller.rings.test_fencing import DATABASE
 from tests.controller.rings.test_group_metrics import KEY, PODS, RECORD, heal, member, scrape
 from tests.controller.rings.test_status_in_failures import Watched
 from webhook.common.names.rings import Ring
-from webhook.controller.reporting import feature, outages, repeated_events
+from webhook.controller.reporting import feature
 from webhook.diagnosis.status.outages import visible_outages
 from webhook.diagnosis.status.report import Scope
 from webhook.rings.core import service
@@ -31,7 +31,7 @@ def test_outage_has_a_series_and_an_event_that_is_renewed_until_it_ends(monkeypa
     write_events()
     assert [event[:3] for event in harness.events] == [(k, "Warning", "NotServing") for k in ("Service", "ReplicaSet")]
     assert scrape(harness) == {f"group_not_serving {KEY} NoReadyPod": 1}
-    monkeypatch.setattr(repeated_events, "REPEAT_SECONDS", 0)
+    monkeypatch.setattr(feature, "REPEAT_SECONDS", 0)
     write_events()
     harness.watch(member(1))
     write_events()
@@ -75,8 +75,7 @@ def test_group_lacks_no_leader_before_its_first_container_starts_or_after_it_is_
 def replace_pods(harness, monkeypatch, times, **fields):
     """Replace the only pod by a new one at each of these times, and return the last one."""
     for seconds in times:
-        for module in feature, outages:
-            monkeypatch.setattr(module, "time", SimpleNamespace(time=lambda now=NOW + seconds: now))
+        monkeypatch.setattr(feature, "time", SimpleNamespace(time=lambda now=NOW + seconds: now))
         pod = numbered_pod(seconds, **({"ready": False, "running_since": None, "created": NOW + seconds} | fields))
         harness.watch(pod)
         harness.rings.reporting.tick()

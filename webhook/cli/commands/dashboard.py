@@ -21,8 +21,7 @@ from webhook.diagnosis.cluster.ring_reader import RingOptions, RingReader, open_
 from webhook.diagnosis.cluster.ring_watcher import RingWatcher
 from webhook.diagnosis.status.report import RingReport, RolloutState
 from webhook.diagnosis.web.dashboard.events import CONTROLLERS, ControllerEvent, parse_event
-from webhook.diagnosis.web.dashboard.feed import Feed
-from webhook.diagnosis.web.dashboard.page import create_dashboard_app
+from webhook.diagnosis.web.dashboard.feed import Feed, create_dashboard_app
 from webhook.diagnosis.web.dashboard.picture import Outage, PageContext, build_picture
 from webhook.diagnosis.web.playground.server import cpu_watchdog, serve_webhook
 

@@ -2,5 +2,5 @@
 
 `controller` runs two threads. The query thread fills the caches in `channels` and `images`, at the pace that `schedule`
 sets. The reconcile thread passes each `workload` and the cached results to the pure function in `planner`, and patches
-the workload. `stalls` determines whether a rollout has stalled.
+the workload.
 """

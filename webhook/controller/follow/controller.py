@@ -6,7 +6,7 @@ for the API server, so that a slow Builder cannot delay the rollback of a failed
 
 import time
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 from functools import partial
@@ -15,13 +15,12 @@ from webhook.common.findings.event_reasons import EventReason
 from webhook.common.findings.writes import FOLLOW_CONTROLLER, Write
 from webhook.common.kube.errors import ApiError
 from webhook.common.kube.scope import ScopedInformer, collection_paths
-from webhook.common.objects.rollout import KINDS, RolloutStage
+from webhook.common.objects.rollout import KINDS, Rollout, RolloutStage
 from webhook.common.runtime.log import format_stack
 from webhook.common.runtime.loop import Loop
-from webhook.controller.follow.channels import ChannelCache
+from webhook.controller.follow.channels import ChannelCache, FollowMetrics
 from webhook.controller.follow.clients import ClientCache
 from webhook.controller.follow.images import ImageCache, image_builder_client
-from webhook.controller.follow.metrics import FollowMetrics
 from webhook.controller.follow.planner import (
     Decision,
     Failure,
@@ -30,7 +29,6 @@ from webhook.controller.follow.planner import (
     plan_update,
     resume_instructions,
 )
-from webhook.controller.follow.stalls import StallDetector
 from webhook.controller.follow.workload import Workload, parse_workload
 from webhook.controller.manager import ControllerContext
 from webhook.controller.refusals import RETRY_SECONDS, Refusals
@@ -263,3 +261,34 @@ class FollowController:
 
 def _release_query(workload: Workload) -> ReleaseQuery | None:
     return (workload.follows.package, workload.follows.channel) if isinstance(workload.follows, Follower) else None
+
+
+class StallDetector:
+    """Tracks since when each rollout has made no progress.
+
+    A rollout has stalled after `deadline` seconds without progress, unless it has a deadline of its own.
+    """
+
+    def __init__(self, deadline: float) -> None:
+        self._default_deadline = deadline
+        self._running: Mapping[str, tuple[Rollout, float]] = {}
+
+    def reset(self) -> None:
+        self._running = {}
+
+    def observe(self, workloads: Iterable[tuple[str, Workload]]) -> frozenset[str]:
+        """Return the keys of the workloads whose rollouts have stalled. Pass all workloads on every call.
+
+        As in Kubernetes, the timer restarts when a paused rollout is resumed.
+        """
+        now, running = time.monotonic(), {}
+        for key, workload in workloads:
+            rollout = workload.rollout
+            if rollout.stage is RolloutStage.RUNNING and not workload.paused:
+                previous, since = self._running.get(key, (rollout, now))
+                running[key] = rollout, since if rollout.is_unchanged_since(previous) else now
+        self._running = running
+        return frozenset(key for key, (rollout, since) in running.items() if now - since >= self._deadline(rollout))
+
+    def _deadline(self, rollout: Rollout) -> float:
+        return self._default_deadline if rollout.deadline is None else rollout.deadline

@@ -18,22 +18,20 @@ from webhook.controller.metrics import ControllerMetrics
 from webhook.rings.core import service
 from webhook.rings.core.pod_parser import ring_pod
 from webhook.rings.core.pods import LEADER_MANAGER, LEADS, RingPod, leader_groups, short_name
-from webhook.rings.leaders.effects.follower_label import (
-    FollowerChange,
-    SwitchoverResponse,
-    follower_changes,
-    switchover_responses,
-)
-from webhook.rings.leaders.effects.leader_label import (
+from webhook.rings.leaders.effects.labels import (
     Claim,
+    FollowerChange,
     LabelChange,
     ReadClaims,
     Step,
+    SwitchoverResponse,
     WriteClaim,
     claims_text,
+    follower_changes,
     label_steps,
     labels_to_remove,
     read_claims,
+    switchover_responses,
     unlabeled_leader,
     waits_for_older_pods,
 )

@@ -1,1 +1,1 @@
-"""Tell each team about its groups, by the Events of `outages` and the series of `group_metrics`."""
+"""Tell each team about its groups, by the Events of `feature` and the series of `group_metrics`."""

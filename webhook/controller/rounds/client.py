@@ -5,9 +5,12 @@ own HTTP client: libraries limit the time of each read, and not that of the whol
 """
 
 import contextlib
+import errno
 import re
 import socket
 import ssl
+import struct
+import sys
 import threading
 import time
 from collections.abc import Callable, Collection, Sequence
@@ -16,7 +19,6 @@ from functools import partial
 from urllib.parse import quote
 from weakref import WeakValueDictionary
 
-from webhook.controller.rounds.rejections import open_connection, refuses
 from webhook.rings.core.pods import RingPod
 from webhook.rings.gossip.large_response import (
     TooLargeError,
@@ -149,11 +151,11 @@ class HttpGossipClient:
         return response
 
     def refuses_ports(self, pod: RingPod, ports: Collection[int]) -> bool:
-        return all(refuses(pod.address.partition(":")[0], port, CONNECT_SECONDS) for port in ports)
+        return all(_refuses(pod.address.partition(":")[0], port, CONNECT_SECONDS) for port in ports)
 
     def ping_redis(self, pod: RingPod, port: int) -> ProbeError | None:
         try:
-            connection = open_connection(pod.address.partition(":")[0], port, CONNECT_SECONDS)
+            connection = _open_connection(pod.address.partition(":")[0], port, CONNECT_SECONDS)
         except OSError:
             return ProbeError.UNREACHABLE
         with connection, contextlib.suppress(ConnectionError):
@@ -191,7 +193,7 @@ class HttpGossipClient:
     def _query_with[T](self, token: str, pod: RingPod, query: _Query[T]) -> T | ProbeError:
         try:
             with contextlib.ExitStack() as held:
-                connection = open_connection(pod.address.partition(":")[0], pod.gateway.port, CONNECT_SECONDS)
+                connection = _open_connection(pod.address.partition(":")[0], pod.gateway.port, CONNECT_SECONDS)
                 try:
                     received = self._get(connection, pod, query, token, held)
                 except TimeoutError:
@@ -305,3 +307,58 @@ def _zmtp_frame(flags: int, body: bytes) -> bytes:
     if len(body) <= _MAX_SHORT_FRAME_BYTES:
         return bytes((flags, len(body))) + body
     return bytes((flags | _LONG,)) + len(body).to_bytes(8) + body
+
+
+# Tell a closed port from a firewall that rejects the connection with ICMP, as kube-router does for a NetworkPolicy.
+#
+# `connect` fails with ECONNREFUSED in both cases. With IP_RECVERR, Linux also puts the ICMP message into the error
+# queue of the socket (ip(7)). A firewall that sends a TCP reset still looks like a closed port, and so does any
+# rejection before Linux 5.8, which added that for TCP (`tcp_v4_err` in net/ipv4/tcp_ipv4.c). So no refusal proves that
+# a process has ended. See `rings/observation/container_state.py` for the other evidence.
+
+
+def _refuses(host: str, port: int, timeout: float) -> bool:
+    """Return whether a port responds with a TCP reset. A service that listens sees no connection.
+
+    Some services crash if a client sends nothing. Without TCP_QUICKACK, Linux delays the last step of the handshake
+    by 200 ms (`tcp_rcv_synsent_state_process` in net/ipv4/tcp_input.c). With SO_LINGER, a reset takes its place.
+    """
+    connection = socket.socket()
+    if sys.platform == "linux":
+        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_QUICKACK, 0)
+        connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+    try:
+        _connect(connection, host, port, timeout).close()
+    except OSError as error:
+        return isinstance(error, ConnectionRefusedError)
+    return False
+
+
+def _open_connection(host: str, port: int, timeout: float) -> socket.socket:
+    """Connect to an IPv4 address. Raise ConnectionRefusedError for a TCP reset, and otherwise another OSError."""
+    return _connect(socket.socket(), host, port, timeout)
+
+
+def _connect(connection: socket.socket, host: str, port: int, timeout: float) -> socket.socket:
+    try:
+        connection.settimeout(timeout)
+        if sys.platform == "linux":
+            connection.setsockopt(socket.IPPROTO_IP, socket.IP_RECVERR, 1)
+        connection.connect((host, port))
+    except OSError as error:
+        with connection:
+            if isinstance(error, ConnectionRefusedError) and _has_icmp_error(connection):
+                raise OSError(errno.EHOSTUNREACH, "the network has rejected the connection") from None
+        raise
+    return connection
+
+
+def _has_icmp_error(connection: socket.socket) -> bool:
+    if sys.platform != "linux":
+        return False
+    connection.settimeout(0)
+    try:
+        connection.recvmsg(0, 0, socket.MSG_ERRQUEUE)
+    except OSError:
+        return False
+    return True

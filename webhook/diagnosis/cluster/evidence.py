@@ -1,14 +1,23 @@
 """Read the objects that pods depend on: their configuration, the Services that they bind to, nodes, and budgets."""
 
+from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 
-from webhook.common.objects.raw import mapping, sequence, string
-from webhook.diagnosis.cluster.idle_workloads import idle_pod_labels
+from webhook.common.objects.raw import mapping, objects, sequence, string
 from webhook.diagnosis.cluster.pod_logs import ObservedPod
 from webhook.diagnosis.cluster.reads import Name, Object, Reads
-from webhook.diagnosis.explain.resources import BUDGET, ENDPOINT_SLICE, SECRET, SERVICE, SOURCES
+from webhook.diagnosis.explain.resources import (
+    AUTOSCALER,
+    BUDGET,
+    BY_KIND,
+    ENDPOINT_SLICE,
+    SECRET,
+    SERVICE,
+    SOURCES,
+    Resource,
+)
 from webhook.diagnosis.queries import list_objects
 from webhook.diagnosis.status.budgets import Budgets
 from webhook.diagnosis.status.causes import UnreadyReason
@@ -108,7 +117,7 @@ def _bound_services(reads: Reads, pods: Iterable[RingPod]) -> dict[Name, BindTar
     slices = reads.by_namespace(ENDPOINT_SLICE, {name[0] for name in selectors}, _ready_service, labels=_SERVICE_NAME)
     serving = {(namespace, name) for namespace, names in slices.items() for name in names}
     empty = {name for name in selectors if name[0] in slices and name not in serving}
-    idle = idle_pod_labels(reads, {namespace for namespace, _ in empty})
+    idle = _idle_pod_labels(reads, {namespace for namespace, _ in empty})
 
     def is_idle(name: Name, templates: Sequence[Mapping[str, str]]) -> bool:
         return bool(selectors[name]) and any(selectors[name].items() <= labels.items() for labels in templates)
@@ -140,3 +149,32 @@ def _usable_nodes(reads: Reads) -> frozenset[str]:
         for node in page
         if all(taint.get("effect") == "PreferNoSchedule" for taint in sequence(mapping(node, "spec"), "taints"))
     )
+
+
+def _idle_pod_labels(reads: Reads, namespaces: Collection[str]) -> dict[str, list[Mapping[str, str]]]:
+    """Return the labels of the pod template of each idle workload, by namespace."""
+    targets: dict[Resource, list[Name]] = defaultdict(list)
+    for namespace, found in reads.by_namespace(AUTOSCALER, namespaces, _target_at_zero).items():
+        for resource, name in filter(None, found):
+            targets[resource].append((namespace, name))
+    idle = defaultdict(list)
+    for resource, names in targets.items():
+        for (namespace, _), labels in reads.find(resource, names, _labels_if_idle).items():
+            if labels:
+                idle[namespace].append(labels)
+    return idle
+
+
+def _target_at_zero(autoscaler: Object) -> tuple[Resource, str] | None:
+    """Return the workload of an autoscaler that can scale it from zero."""
+    # KEDA gives its autoscaler a minimum of 1, and starts the first pod itself (kedacore/keda, `scaleFromZeroOrIdle`).
+    owners, spec = objects(mapping(autoscaler, "metadata"), "ownerReferences"), mapping(autoscaler, "spec")
+    can_start = any(owner.get("kind") == "ScaledObject" for owner in owners) or spec.get("minReplicas") == 0
+    target = mapping(spec, "scaleTargetRef")
+    resource = BY_KIND.get((string(target, "apiVersion").partition("/")[0], string(target, "kind")))
+    return (resource, string(target, "name")) if resource and can_start else None
+
+
+def _labels_if_idle(workload: Object) -> Mapping[str, str]:
+    spec = mapping(workload, "spec")
+    return mapping(mapping(mapping(spec, "template"), "metadata"), "labels") if spec.get("replicas") == 0 else {}

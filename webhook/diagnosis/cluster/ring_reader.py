@@ -1,34 +1,39 @@
 """Read the pods and Services of rings, and build the report for `status`, `ring`, `doctor` and the dashboard."""
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import islice
 from pathlib import Path
+from typing import Any
 
 from webhook.admission.protection import read_injected
 from webhook.common.findings.model import Finding
 from webhook.common.kube.client import Client
 from webhook.common.kube.errors import none_on_status
+from webhook.common.kube.paths import path_to
+from webhook.common.names.installation import DEFAULT_LEASE, DEFAULT_NAMESPACE
 from webhook.common.names.rings import Ring
+from webhook.common.objects.raw import mapping, string
 from webhook.common.runtime.errors import CommandError
 from webhook.diagnosis.cluster.changed_defaults import moved_group_findings
 from webhook.diagnosis.cluster.connection import api_errors, connect
 from webhook.diagnosis.cluster.evidence import with_dependencies
 from webhook.diagnosis.cluster.injection_off import injection_off_findings
-from webhook.diagnosis.cluster.leases import read_leases
 from webhook.diagnosis.cluster.pod_events import with_listening_ports
 from webhook.diagnosis.cluster.pod_logs import MAX_LOGS, ObservedPod
 from webhook.diagnosis.cluster.reach import InstallationReach
 from webhook.diagnosis.cluster.reads import Object, Reads
 from webhook.diagnosis.cluster.refusals import read_refusals
 from webhook.diagnosis.cluster.unready_pods import UnreadyPods
+from webhook.diagnosis.explain import installed
 from webhook.diagnosis.explain.resources import NETWORK_POLICY, SECRET, SERVICE, WITH_ROLLOUTS, Resource
 from webhook.diagnosis.queries import collection_path, list_objects, read_namespace, server_time
 from webhook.diagnosis.status import client_services, network_policies, redaction
 from webhook.diagnosis.status.examine import build_report, managed_keys, rings_with_unknown_peers
 from webhook.diagnosis.status.failed_creates import failed_create_findings
+from webhook.diagnosis.status.lease import ControllerLease, read_lease
 from webhook.diagnosis.status.lockouts import with_lockouts
 from webhook.diagnosis.status.next_steps import with_names
 from webhook.diagnosis.status.outages import visible_outages
@@ -40,13 +45,16 @@ from webhook.diagnosis.status.services import Evidence
 from webhook.diagnosis.status.startup import unready_container
 from webhook.diagnosis.status.update_strategy import has_strategy
 from webhook.diagnosis.status.workloads import WorkloadObject, with_workloads
-from webhook.diagnosis.unchecked import Unchecked
+from webhook.diagnosis.unchecked import CONTROLLER, Unchecked
 from webhook.inject.membership import RING_LABEL
 from webhook.rings.core.pod_parser import reduce_pod
 from webhook.rings.core.pods import SELECTOR, RingPod, full_name
 
 SELECTORS = (SELECTOR, f"{RING_LABEL},!{SELECTOR}")
 """Select injected pods, and other pods with the ring label. Two are needed because selectors have no "or"."""
+
+
+_MAX_INSTALLATIONS = 3
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -127,7 +135,7 @@ class RingReader:
         strategies = {each.workload: each.strategy for each in workloads if has_strategy(each.workload)}
         evidence = with_dependencies(evidence, self.reads, objects.pods, self.scope.namespace, strategies)
         needs_controller = any(pod.ring and pod.injected and not pod.terminating_or_finished for pod in pods)
-        return replace(evidence, leases=read_leases(self.reads) if needs_controller else ())
+        return replace(evidence, leases=_read_leases(self.reads) if needs_controller else ())
 
     def _next_pod_findings(self, pods: list[RingPod], report: RingReport) -> list[Finding]:
         """Report changes of a namespace or the policy. A ring's Service outlasts the last pod that was injected."""
@@ -209,3 +217,41 @@ def observe_pod(raw: Object) -> ObservedPod:
     if injected is None:
         return ObservedPod(pod, None, None)
     return ObservedPod(pod, unready_container(raw, pod, injected.record.container), read_safeguards(raw, injected, pod))
+
+
+def _read_leases(reads: Reads) -> tuple[ControllerLease, ...]:
+    """Return the Lease of each installation, or nothing if one of them is unknown."""
+    leases = reads.get(CONTROLLER, "leases", partial(_find_leases, reads.client))
+    if leases == ():
+        reads.note(Unchecked(CONTROLLER, "its Lease was not found"))
+    return leases or ()
+
+
+def _find_leases(client: Client) -> tuple[ControllerLease, ...]:
+    """Read the Leases that the controllers' Deployments name. Without one that the user may list, try the default."""
+    listed = list_objects(client, installed.DEPLOYMENTS, installed.CONTROLLER_SELECTOR)
+    deployments = none_on_status(lambda: list(islice(listed, _MAX_INSTALLATIONS + 1)), 403) or []
+
+    def read() -> tuple[ControllerLease, ...]:
+        if deployments:
+            return tuple(_lease_of(client, deployment) for deployment in deployments)
+        return (read_lease(client.get(_path(DEFAULT_NAMESPACE, DEFAULT_LEASE))),)
+
+    return () if len(deployments) > _MAX_INSTALLATIONS else none_on_status(read, 404) or ()
+
+
+def _lease_of(client: Client, deployment: Mapping[str, Any]) -> ControllerLease:
+    """Read the Lease of a controller's Deployment. Raises ApiError."""
+    metadata = mapping(deployment, "metadata")
+    namespace = installed.read_setting(deployment, "namespace", string(metadata, "namespace"))
+    name = installed.read_setting(deployment, "lease", DEFAULT_LEASE)
+    watched, path = installed.watched_namespaces(deployment), _path(namespace, name)
+    if mapping(deployment, "status").get("readyReplicas"):
+        return replace(read_lease(client.get(path)), watched=watched)
+    # There is no standby that waits for the Lease to expire. If there is no Lease either, no controller has ever run.
+    raw = none_on_status(lambda: client.get(path), 404) or {"metadata": metadata}
+    return ControllerLease(namespace, name, read_lease(raw).renewed_at, watched=watched)
+
+
+def _path(namespace: str, name: str) -> str:
+    return path_to("/apis/coordination.k8s.io/v1/namespaces", namespace, "leases", name)

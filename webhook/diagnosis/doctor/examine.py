@@ -17,10 +17,9 @@ from webhook.common.objects.raw import annotations_of, controller_of, mapping, s
 from webhook.common.runtime.build import is_same_build, version_text
 from webhook.common.text import closest_match, join_names, quote_value
 from webhook.controller.detection.slipped_through import has_slipped_through, is_live, requests_injection
+from webhook.diagnosis import old_pods
 from webhook.diagnosis.check.dry_run import DryRunResult
-from webhook.diagnosis.doctor import changed_defaults
 from webhook.diagnosis.doctor.policy_preview import PolicyPreview
-from webhook.diagnosis.erased_files import may_bypass_volume, restart_erases_files
 from webhook.diagnosis.explain.entries import WebhookEntry
 from webhook.diagnosis.explain.explanation import (
     Explanation,
@@ -35,7 +34,7 @@ from webhook.diagnosis.explain.installation_context import InstallationContext
 from webhook.diagnosis.explain.matching import Match
 from webhook.diagnosis.explain.resources import POD, RESOURCES, Resource
 from webhook.diagnosis.moved_groups import moving_options
-from webhook.diagnosis.restarts import BYPASS_ADVICE, RestartTarget, loses_data, restart_obstacle
+from webhook.diagnosis.restarts import RestartTarget, loses_data, restart_obstacle
 from webhook.diagnosis.status.replication import replication_risk
 from webhook.inject import record
 from webhook.inject.annotations.context import InjectionContext
@@ -120,18 +119,19 @@ class Examiner:
             revision = string(mapping(metadata, "labels"), "controller-revision-hash")
             finding = Finding(DoctorCode.POLICY_WOULD_REFUSE, message, subject=str(workload), namespace=namespace)
             by_revision[revision].add(finding)
-        if restart_erases_files(pod):
-            self._report_erased_files(pod, workload)
+        if erases_files := old_pods.erased_files(pod):
+            finding = replace(erases_files, subject=str(workload), namespace=workload.namespace)
+            self._pods_by_finding.setdefault(finding, []).append(str(pod["metadata"]["name"]))
         has_changed_defaults = self._report_changed_defaults(typed, workload)
         if diagnosis := self._diagnose_pod(typed, namespace):
             code, message = diagnosis
-            needs_attention = has_changed_defaults or restart_erases_files(pod)
+            needs_attention = has_changed_defaults or erases_files
             if not (code is DoctorCode.OTHER_VERSION and needs_attention):  # It would advise no action.
                 self._add(code, message, str(workload), namespace).append(str(metadata["name"]))
             if code in FIXED_BY_RESTART:
                 target = self.restart_targets.setdefault((namespace, str(workload)), RestartTarget(workload))
                 target.has_errors |= code.severity is Severity.ERROR
-                target.may_bypass_volume |= may_bypass_volume(pod)
+                target.may_bypass_volume |= old_pods.may_bypass_volume(pod)
                 target.loses_data |= loses_data(pod)
                 if code is DoctorCode.STALE:
                     new_pod = injected_today(typed, self._context(typed, namespace))
@@ -178,13 +178,6 @@ class Examiner:
     def _add(self, code: DoctorCode, message: str, label: str, namespace: str = "") -> list[str]:
         """Add a finding unless it exists, and return the list of its pods."""
         return self._pods_by_finding.setdefault(Finding(code, message, subject=label, namespace=namespace), [])
-
-    def _report_erased_files(self, pod: Object, workload: Workload) -> None:
-        message = "a restart of the container erases what the service has written to /hab/svc or /tmp, except in data"
-        finding = Finding(DoctorCode.RESTART_ERASES_FILES, message, subject=str(workload), namespace=workload.namespace)
-        if may_bypass_volume(pod):
-            finding = replace(finding, advice=BYPASS_ADVICE)
-        self._pods_by_finding.setdefault(finding, []).append(str(pod["metadata"]["name"]))
 
     def _with_pods(self, finding: Finding, pods: Sequence[str]) -> Finding:
         """Add the names of its pods to a finding, and adapt its advice to their workload."""
@@ -260,7 +253,7 @@ class Examiner:
         if (
             self._has_old_webhook
             and is_sent
-            and (change := changed_defaults.describe(subject.template, explanation.outcome))
+            and (change := old_pods.changed_defaults(subject.template, explanation.outcome))
         ):
             self._add(*change, label, namespace)
         elif is_refused and not _is_idle(subject.object) and not self._has_refused_pods(label, namespace):
@@ -273,7 +266,7 @@ class Examiner:
             return False
         outcome = outcome_today(pod, self._context(pod, workload.namespace))
         # After the upgrade, a refusal is an ordinary one.
-        change = changed_defaults.describe(pod, outcome) if self._has_old_webhook or not outcome.problems else None
+        change = old_pods.changed_defaults(pod, outcome) if self._has_old_webhook or not outcome.problems else None
         if change:
             self._add(*change, str(workload), workload.namespace).append(str(pod["metadata"]["name"]))
         return change is not None

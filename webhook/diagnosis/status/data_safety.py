@@ -110,7 +110,7 @@ def _check_restart_script(group: DataGroup, pod: RingPod, guards: Safeguards) ->
     elif guards.lacks_restart_script and len(group.pods) > 1:
         message = f"if a container restarts while the controller is down, {group.name} can lose data"
         yield RingCode.NO_RESTART_SCRIPT, message, advice
-    elif guards.lacks_ordered_ids and len(group.pods) > 1:
+    elif guards.old.lacks_ordered_ids and len(group.pods) > 1:
         message = (
             f"while the controller is down, a new or rebooted pod of {group.name} can win an election without data"
         )
@@ -132,7 +132,7 @@ def _edit(step: str, group: DataGroup, guards: Safeguards) -> str:
 def _survives_rollout(group: DataGroup, guards: Safeguards) -> bool:
     """Return whether a rollout is known to keep the data."""
     protection = guards.protection
-    if guards.may_bypass_volume or guards.clustering.defect:
+    if guards.old.may_bypass_volume or guards.clustering.defect:
         return False
     if protection.elects_leader and len(group.pods) > 1:
         return group.is_appointed and protection.replication() is ReplicationCheck.CHECKED

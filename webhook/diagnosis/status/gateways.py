@@ -17,7 +17,7 @@ from webhook.rings.core.pods import RingPod, full_name
 def ignored_defaults(pods: Sequence[RingPod], evidence: Evidence, name: Callable[[RingPod], str]) -> Iterator[Finding]:
     """Yield a note for the pods whose gateway a default would have closed."""
     known = ((pod, evidence.safeguards[pod.uid]) for pod in pods if pod.uid in evidence.safeguards)
-    affected = [pod for pod, guards in known if guards.has_open_gateway and guards.ignores_gateway_default]
+    affected = [pod for pod, guards in known if guards.has_open_gateway and guards.old.ignores_gateway_default]
     if affected:
         message = f"{join_names(list(map(name, affected)))}: the gateway is open, because its default was ignored"
         yield Finding(RingCode.GATEWAY_LEFT_OPEN, message, tuple(map(full_name, affected)))

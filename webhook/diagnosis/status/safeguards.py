@@ -11,7 +11,7 @@ from webhook.admission.protection import InjectedPod, Protection, asks_superviso
 from webhook.common.objects.image_reference import ImageReference
 from webhook.common.objects.raw import containers_of, mapping, objects, sequence, string
 from webhook.common.objects.secrets import secret_names
-from webhook.diagnosis.erased_files import may_bypass_volume
+from webhook.diagnosis.old_pods import OldTraits
 from webhook.diagnosis.status.image import ImageAdvice, read_image_advice
 from webhook.diagnosis.status.volume_owner import MountedFolders, read_mounted_folders
 from webhook.diagnosis.variables import ConfigVariables
@@ -44,6 +44,7 @@ class Safeguards:
     image: ImageAdvice = field(default_factory=ImageAdvice, kw_only=True)
     clustering: Clustering = field(default_factory=Clustering, kw_only=True)
     folders: MountedFolders = field(default_factory=MountedFolders, kw_only=True)
+    old: OldTraits = field(default_factory=OldTraits, kw_only=True)
     has_own_probe: bool = False
     """Whether a readiness or startup probe of the user's checks the service itself, instead of its Supervisor."""
 
@@ -58,9 +59,6 @@ class Safeguards:
 
     ports: frozenset[int] = frozenset()
     """The numbers of the ports that any of its containers declares."""
-
-    ignores_gateway_default: bool = False
-    """Whether the webhook has ignored a default that closes the gateway, because the pod might fail with it."""
 
     config_secrets: frozenset[str] = frozenset()
     """The Secrets that hold configuration of the service."""
@@ -92,17 +90,11 @@ class Safeguards:
     script_obstacle: str = ""
     """The change without which a new pod would keep that state, or lack that script, too."""
 
-    lacks_ordered_ids: bool = False
-    """Whether it has the restart script of a release before 0.10.0, which leaves the first member id to chance."""
-
     has_short_liveness_probe: bool = False
     """Whether its injected liveness probe is not the one for pods with data."""
 
     missing_delays: tuple[str, ...] = ()
     """The options that `new` sets for a leader group, and that its Supervisor lacks."""
-
-    may_bypass_volume: bool = False
-    """Whether version 0.6.0 may have made it write past its volume."""
 
     loses_applied_in_restart: bool = False
     """Whether it waits for its ring, and has no place to keep the applied configuration for its next container."""
@@ -157,7 +149,6 @@ def read_safeguards(pod: Mapping[str, Any], injected: InjectedPod, ring_pod: Rin
         required_port=required,
         labels=mapping(mapping(pod, "metadata"), "labels"),
         ports=frozenset(port.get("containerPort") for c in containers_of(pod) for port in sequence(c, "ports")),
-        ignores_gateway_default=injection.ignores_gateway_default,
         config_secrets=frozenset(secrets - {""}),
         secrets=frozenset(secret_names(pod)) - {ring_pod.key.secret, *_managed_secrets(ring_pod)},
         required_secrets=_required_secrets(container, ring_pod),
@@ -168,10 +159,9 @@ def read_safeguards(pod: Mapping[str, Any], injected: InjectedPod, ring_pod: Rin
         keeps_saved_state=keeps_saved_state,
         lacks_restart_script=lacks_script,
         script_obstacle=launch_script.obstacle_in(pod, container) if lacks_script else "",
-        lacks_ordered_ids=launch.rejoins and not launch.orders_member_ids,
         has_short_liveness_probe=_has_short_liveness_probe(container, injection),
         missing_delays=tuple(name for name in _LEADER_DELAYS if not _has_flag(words, name)),
-        may_bypass_volume=may_bypass_volume(pod),
+        old=OldTraits.read(pod, injection, launch),
         loses_applied_in_restart=ring_pod.waits_for_ring and not keeps_files,
         release=protection.version or image.tag or image.digest[:_SHORT_DIGEST_LENGTH] or "latest",
         restarts=sum(each.get("restartCount", 0) for name in _CONTAINER_STATUSES for each in objects(status, name)),

@@ -1,7 +1,7 @@
 """Check `habitat.sh/config-from-env`, and merge its settings with `habitat.sh/config` into one template.
 
 The Supervisor reads both from a single variable. The template is TOML 1.0, except that `<NAME>` or `<NAME:TYPE>` stands
-for the value of a variable. `webhook/inject/config_script.py` fills it in. Until then it is invalid, so no service
+for the value of a variable. `webhook/inject/launch_script.py` fills it in. Until then it is invalid, so no service
 starts without its values.
 """
 

@@ -1,17 +1,22 @@
-"""List the settings that a generated manifest still needs in order to serve clients and keep its data."""
+"""List what a generated manifest still needs, the settings without the expected effect, and an older image."""
 
+import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
+from webhook.common.commands import command
 from webhook.common.findings.links import DOCS_URL
 from webhook.common.names.keys import USER_TOML
+from webhook.common.objects.image_reference import ImageReference, release_number
 from webhook.common.objects.quantity import parse_quantity
-from webhook.common.text import list_names
+from webhook.common.objects.raw import string
+from webhook.common.text import closest_match, list_names
+from webhook.inject.annotations.binds import EXPORTS_TABLE, service_binds
 from webhook.inject.annotations.options import Options
 from webhook.packages.generator.bind_notes import bind_notes, discovery_notes
 from webhook.packages.generator.clustered import cluster_notes
 from webhook.packages.generator.data_notes import data_notes
-from webhook.packages.generator.existing import Existing
+from webhook.packages.generator.existing import Existing, StoredWorkload
 from webhook.packages.generator.generate import Manifest
 from webhook.packages.generator.headless_service import missing_port_notes
 from webhook.packages.generator.losses import public_passwords
@@ -19,12 +24,26 @@ from webhook.packages.generator.maintenance import maintenance_notes
 from webhook.packages.generator.model import WorkloadOptions, has_unknown_port_setting
 from webhook.packages.generator.presets import preset_notes
 from webhook.packages.generator.resources import memory_notes, request_notes
-from webhook.packages.generator.setting_notes import durability_notes, setting_notes
-from webhook.packages.generator.setting_paths import config_flag, split_path
+from webhook.packages.generator.setting_paths import (
+    SettingPath,
+    config_flag,
+    flatten,
+    parse_settings,
+    split_path,
+    toml_key,
+)
+from webhook.packages.generator.settings import has_setting
 from webhook.packages.generator.var_folder import var_notes
 from webhook.packages.generator.volume_owner import owner_notes
 from webhook.packages.images.habitat.description import Description
 from webhook.packages.images.habitat.ports import loopback_peers, loopback_settings
+from webhook.packages.images.habitat.release import release_sort_key
+
+_MAX_UNUSED_NOTES = 20
+
+
+_VERSION = re.compile(r"v?([0-9]{1,9}(?:\.[0-9]{1,9})+)")
+"""The start of a tag such as 13.20-alpine. A single number may be that of a build."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,7 +73,7 @@ def all_notes(manifest: Manifest, existing: Existing, preflight: Preflight) -> I
     yield from _notes_about_ports(description, workload, existing)
     yield from request_notes(description, workload, existing)
     yield from memory_notes(description, workload, existing)
-    yield from setting_notes(description, workload)
+    yield from _setting_notes(description, workload)
     yield from _password_setting_notes(description, workload)
     if workload.restricted and description.user == "root" and not workload.is_known_cluster:
         yield f"{description.package} runs its service as root, and may not work with --restricted"
@@ -65,7 +84,7 @@ def _notes_about_data(description: Description, workload: WorkloadOptions, exist
     yield from cluster_notes(description, workload)
     yield from var_notes(description, workload, existing)
     yield from owner_notes(workload, existing)
-    yield from durability_notes(workload)
+    yield from _durability_notes(workload)
     yield from _volume_notes(workload, existing)
     yield from _unread_notes(workload, existing)
     yield from maintenance_notes(description, workload, existing)
@@ -174,3 +193,97 @@ def _reachability_notes(description: Description, workload: WorkloadOptions) -> 
             "in protected mode, the service refuses other pods: set requirepass, or allow access without a password "
             f"with {config_flag('protected-mode', 'no')}"
         )
+
+
+def _setting_notes(description: Description, workload: WorkloadOptions) -> Iterator[str]:
+    """Yield notes on settings that are kept, overridden, or unused. Their values may be secret."""
+    if kept := list_names([toml_key(path) for path in workload.kept_settings]):
+        yield (
+            f"the running workload differs from a new one in {kept}, and stays that way. To change it, edit its "
+            "annotation habitat.sh/config, or give --config a new value"
+        )
+    flags = parse_settings(workload.config_flags)
+    in_file = parse_settings(workload.user_toml)
+    source = workload.config_secret or workload.config_map
+    for origin, settings in (("--config", flags), ("habitat.sh/config-from-env", workload.env_settings)):
+        if overridden := [toml_key(path) for path, value in settings.items() if in_file.get(path, value) != value]:
+            yield f"{origin} has no effect on {list_names(overridden)}, because {USER_TOML} in {source} wins: edit that"
+    yield from _unused_setting_notes(description, workload)
+    yield from _dotted_name_notes(workload)
+
+
+def _durability_notes(workload: WorkloadOptions) -> Iterator[str]:
+    """Yield a note if the service lacks its durable format."""
+    durable = workload.durable_format
+    if durable is None or not workload.storage or split_path(durable.path) in workload.env_settings:
+        return
+    if not has_setting(workload.own_settings, durable):
+        condition = f"unless {USER_TOML} sets" if workload.has_unknown_settings else "without"
+        risk = durable.risk(replaces_unhealthy_leader=False)
+        yield f"{condition} {durable.path}, {risk}. Convert the data first: {DOCS_URL}/{durable.procedure}"
+
+
+def _unused_setting_notes(description: Description, workload: WorkloadOptions) -> Iterator[str]:
+    if description.used_settings is not None:
+        used, verdict = description.used_settings, "has no effect, because no template reads it"
+    elif workload.database and description.config is not None:
+        used = frozenset([*flatten(description.config), *map(split_path, workload.database.password_settings)])
+        verdict = "may have no effect, because it is not among the package's defaults"
+    else:
+        return
+    used |= {(EXPORTS_TABLE, bind.name) for bind in service_binds(workload.binds)}  # The controller reads them.
+    parents = {path[:length] for path in used for length in range(len(path))}
+    added = {split_path(setting.path) for setting in workload.added_settings}
+    unused = [
+        path
+        for path in workload.own_settings
+        if path not in parents and path not in added and used.isdisjoint(path[:end] for end in range(len(path) + 1))
+    ]
+    for path in unused[:_MAX_UNUSED_NOTES]:
+        spelling = _working_spelling(path, used, workload)
+        advice = f"did you mean {spelling}?" if spelling else "--defaults lists the settings"
+        yield f"the setting {toml_key(path)} {verdict}: {advice}"
+
+
+def _dotted_name_notes(workload: WorkloadOptions) -> Iterator[str]:
+    """Yield a note for each setting of the service whose name has a dot, which TOML takes for a table."""
+    table = workload.setup.free_settings
+    nested = [path for path in workload.own_settings if table and path[0] == table and path[2:]]
+    for path in nested[:_MAX_UNUSED_NOTES]:
+        spelling = toml_key((table, ".".join(path[1:])))
+        yield f"the setting {toml_key(path)} has no effect, because a dot makes a table in TOML: write {spelling}"
+
+
+def _working_spelling(path: SettingPath, used: frozenset[SettingPath], workload: WorkloadOptions) -> str:
+    setup, key = workload.setup, toml_key(path)
+    if key in setup.renamed_settings:
+        return setup.renamed_settings[key]
+    similar = closest_match(key, sorted(map(toml_key, used)))
+    # The tables of the public plan have settings that the service itself does not know.
+    known_tables = {known[0] for known in (*used, *map(split_path, setup.renamed_settings)) if known}
+    if setup.free_settings and (len(path) == 1 or not (similar or path[0] in known_tables)):
+        return toml_key((setup.free_settings, ".".join(path)))
+    return similar
+
+
+def downgrade_warnings(workload: WorkloadOptions, running: StoredWorkload) -> Iterator[str]:
+    image = string(running.container, "image")
+    before, after = ImageReference.parse(image).tag, ImageReference.parse(workload.image).tag
+    if _is_older(after, before):
+        yield (
+            f"the manifest takes {workload.name} back from {before} to the older {after}, which may not read the data "
+            f"of the newer one. To keep the running release, use {command('--image {}', image)} in place of your "
+            "--image and --repository"
+        )
+
+
+def _is_older(tag: str, other: str) -> bool:
+    if release_number(tag) and release_number(other):
+        return release_sort_key(tag) < release_sort_key(other)
+    ours, theirs = _version(tag), _version(other)
+    return ours[: len(theirs)] < theirs[: len(ours)]  # The tag 2.4 may stand for 2.4.1.
+
+
+def _version(tag: str) -> list[int]:
+    match = _VERSION.match(tag)
+    return [int(number) for number in match[1].split(".")] if match else []

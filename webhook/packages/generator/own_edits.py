@@ -15,7 +15,7 @@ from webhook.common.manifests.nodes import read_stream, value_of
 from webhook.common.names.keys import CONFIG_CHECKSUM, HOOKS_FOLDER, PREFIX, RECOMMENDED, SERVICE_USER
 from webhook.common.objects.owner_patches import PATCH_CONTAINERS
 from webhook.common.objects.raw import mapping
-from webhook.common.plans.members import MEMBERS_VARIABLE, SIZE_VARIABLE
+from webhook.common.plans.catalog import MEMBERS_VARIABLE, SIZE_VARIABLE
 from webhook.common.plans.self_fencing import DEFAULT_SECONDS
 from webhook.common.runtime.errors import CommandError
 from webhook.common.text import list_names

@@ -8,7 +8,6 @@ observation and a `state`, of which the `record` is stored, into a decision. Eac
 3. `changes` decides who replaces whom, as far as the `rules` allow.
 4. `effects` says what is sent, and which pods have the labels.
 
-`tracker` runs the machine for each group of a ring, and does its I/O. `self_election` takes over for groups that the
-controller cannot or may not control, and `standby` for a controller without the Lease. `pace` says when the next round
-runs. `terms` numbers the elections, `timings` has all times, and `switchover` defines the requests of users.
+`tracker` runs the machine for each group of a ring, does its I/O, and says when the next round runs.
+`terms` numbers the elections, `timings` has all times, and `switchover` defines the requests of users.
 """

@@ -29,7 +29,7 @@ from webhook.inject.membership import FOLLOWER_LABEL, LEADER_LABEL
 from webhook.rings.core.pods import DELETION_COST, LEADS
 from webhook.rings.core.service import LEADER_RECORDS
 from webhook.rings.leaders import record
-from webhook.rings.leaders.effects.leader_label import LEADER_COST
+from webhook.rings.leaders.effects.labels import LEADER_COST
 
 _STDOUT = threading.Lock()
 

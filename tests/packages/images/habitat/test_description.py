@@ -4,8 +4,7 @@ from typing import Any
 
 import pytest
 
-from webhook.packages.images.habitat.description import Description, Port
-from webhook.packages.images.habitat.plan import Plan
+from webhook.packages.images.habitat.description import Description, Plan, Port
 from webhook.packages.images.habitat.release import Package
 
 IDENT = {"origin": "acme", "name": "web", "version": "1.0.0", "release": "20261102120000"}

@@ -10,9 +10,8 @@ from testbed.servers.fake_registry import BASIC, PASSWORD, USER, FakeRegistry, f
 from testbed.servers.scripted import Request, RequestHandler, scripted
 from webhook.common.objects.image_reference import ImageReference
 from webhook.packages.images.http import HttpClient
-from webhook.packages.images.oci.challenge import realm_is_trusted
 from webhook.packages.images.oci.registry import ImageChecker, RegistryEndpoint, load_allowed_registries
-from webhook.packages.images.oci.session import encode_credential
+from webhook.packages.images.oci.session import encode_credential, realm_is_trusted
 
 
 @pytest.fixture

@@ -9,8 +9,8 @@ from typing import Any
 import click
 
 from webhook.cli.commands.image.push import PushFlags, push_image, supervisor_of_tag
+from webhook.cli.errors import interruptible
 from webhook.cli.group import Command
-from webhook.cli.interruption import interruptible
 from webhook.cli.options.builder import ENVIRONMENT_HELP, checked_as, checked_by
 from webhook.cli.options.common import parsed_by
 from webhook.cli.options.packages import (

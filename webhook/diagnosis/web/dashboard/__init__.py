@@ -1,5 +1,4 @@
 """Serve the web page that shows the rings of a cluster.
 
-`picture`, `members` and `events` turn a report on rings into JSON, `feed` streams it, and `page` creates the Flask
-application.
+`picture` and `events` turn a report on rings into JSON, and `feed` serves the page and streams that JSON to it.
 """

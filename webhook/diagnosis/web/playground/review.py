@@ -8,8 +8,9 @@ from typing import Any
 import orjson
 
 from webhook.admission.response import denial_status
-from webhook.diagnosis.web.playground.pods import first_pod, without_additions
+from webhook.common.objects.raw import mapping, sequence
 from webhook.diagnosis.web.playground.server import ReviewEnvironment, TimedResponse
+from webhook.inject import Pod
 from webhook.inject.annotations.shape import type_problems
 from webhook.inject.patch import apply
 from webhook.inject.reasons import Reason
@@ -65,7 +66,7 @@ def review_workload(workload: KubeObject, environment: ReviewEnvironment, send: 
             _refuse(result, workload, response["status"], "")
             result.kubectl_lines.append(_refused_line(response["status"]))
             return result
-    pod = first_pod(workload, environment.namespace.name)
+    pod = _first_pod(workload, environment.namespace.name)
     response = _record(result, send("/mutate", pod, environment))
     if not workload.template_path:
         result.kubectl_lines += (f"Warning: {text}" for text in result.warnings)
@@ -80,7 +81,7 @@ def review_workload(workload: KubeObject, environment: ReviewEnvironment, send: 
     reason = _REASONS[audit["reason"]]
     if "patch" in response:
         after = apply(pod, orjson.loads(b64decode(response["patch"])))
-        result.template = without_additions(after, pod, workload.template)
+        result.template = _without_additions(after, pod, workload.template)
         result.summary = f"{workload.label}: the Supervisor runs in container {audit.get('container', '(no name)')}."
     else:
         result.summary = f"{workload.label} is not injected. {reason.sentence} {reason.advice}".rstrip()
@@ -114,3 +115,38 @@ def _refuse(result: ReviewResult, workload: KubeObject, status: Mapping[str, Any
     causes = status.get("details", {}).get("causes") or [{"field": "", "message": status["message"]}]
     result.problems = [(prefix + cause["field"], cause["message"]) for cause in causes]
     result.summary = f"{workload.label} gets no pods until you correct the marked problems."
+
+
+def _first_pod(workload: KubeObject, namespace: str) -> Pod:
+    """Return the first pod of a workload as its controller sends it to the API server."""
+    pod: Pod = {"apiVersion": "v1", "kind": "Pod"} | workload.pod
+    if not workload.template_path:
+        return pod
+    owner = {"apiVersion": workload.api_version, "kind": workload.kind, "name": workload.name, "controller": True}
+    name = {"name": f"{workload.name}-0"} if workload.kind == "StatefulSet" else {"generateName": f"{workload.name}-"}
+    pod["metadata"] = {**mapping(pod, "metadata"), "namespace": namespace, **name, "ownerReferences": [owner]}
+    if workload.claim_templates:
+        claims = [_claim_volume(claim, workload.name) for claim in sorted(workload.claim_templates)]
+        spec = mapping(pod, "spec")
+        pod["spec"] = {**spec, "volumes": [*sequence(spec, "volumes"), *claims]}
+    return pod
+
+
+def _claim_volume(claim: str, workload: str) -> dict[str, Any]:
+    return {"name": claim, "persistentVolumeClaim": {"claimName": f"{claim}-{workload}-0"}}
+
+
+def _without_additions(after: Any, pod: Any, template: Any) -> Any:
+    """Return `after` without what `pod` has and `template` does not. It is `pod` with the webhook's patch."""
+    if isinstance(after, dict) and isinstance(pod, dict):
+        fields = template if isinstance(template, dict) else {}
+        return {
+            key: _without_additions(value, pod.get(key), fields.get(key))
+            for key, value in after.items()
+            if key in fields or key not in pod or value != pod[key]
+        }
+    if isinstance(after, list) and isinstance(pod, list):
+        items = template if isinstance(template, list) else []
+        added = set(map(repr, pod)) - set(map(repr, items))
+        return [item for item in after if repr(item) not in added]
+    return after

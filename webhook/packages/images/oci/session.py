@@ -12,8 +12,9 @@ import re
 import threading
 import time
 from base64 import b64decode, b64encode
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress
+from dataclasses import dataclass, field
 from http import HTTPStatus
 from typing import BinaryIO
 from urllib.parse import urlencode, urljoin, urlsplit
@@ -21,7 +22,6 @@ from urllib.parse import urlencode, urljoin, urlsplit
 from webhook import __version__
 from webhook.common.text import quote_value
 from webhook.packages.images.http import HttpClient, HttpRequestError, Response
-from webhook.packages.images.oci.challenge import Challenge, realm_is_trusted
 from webhook.packages.images.oci.errors import RegistryError
 
 IDENTITY_TOKEN_USER = "<token>"  # noqa: S105 - a marker, not a secret
@@ -34,6 +34,25 @@ _MAX_TOKEN_REDIRECTS = 3
 
 Scopes = tuple[str, ...]
 """The permissions of a token, such as ("repository:core/redis:pull,push",)."""
+
+
+_ITEM = re.compile(r'([\w!#$%&\'*+.^`|~-]+)(?:\s*=\s*(?:"((?:[^"\\]|\\.)*)"|([^\s,]*)))?')
+
+_SECOND_LEVEL_LABELS = frozenset({
+    "ac", "asn", "biz", "co", "com", "ed", "edu", "firm", "gen", "go", "gob", "gouv", "gov", "govt", "gr", "gv", "id",
+    "in", "ind", "info", "int", "lg", "ltd", "me", "mil", "mod", "ne", "net", "nhs", "nic", "nom", "or", "org", "plc",
+    "police", "pp", "re", "res", "sch", "web",
+})  # fmt: skip
+"""Labels that form a public suffix together with a country code, as in co.uk and com.au."""
+
+_SHARED_DOMAINS = frozenset({
+    "amazonaws.com", "appspot.com", "azure.com", "azurecontainerapps.io", "azurecr.io", "azurewebsites.net",
+    "cloudapp.net", "cloudfront.net", "ddns.net", "duckdns.org", "dyndns.org", "fly.dev", "github.io", "gitlab.io",
+    "herokuapp.com", "jfrog.io", "netlify.app", "ngrok-free.app", "ngrok.app", "ngrok.io", "nip.io", "onrender.com",
+    "openshiftapps.com", "pages.dev", "run.app", "sslip.io", "synology.me", "trycloudflare.com", "ts.net", "vercel.app",
+    "workers.dev",
+})  # fmt: skip
+"""Domains of hosting providers, whose subdomains belong to different customers."""
 
 
 class RegistrySession:
@@ -64,7 +83,7 @@ class RegistrySession:
         self._setting = setting
         self._trust_advice = trust_advice
         self._lock = threading.Lock()
-        self._challenge = Challenge()
+        self._challenge = _Challenge()
         self._has_pinged = False
         self._cached_headers: dict[Scopes, tuple[str, float]] = {}
 
@@ -94,7 +113,7 @@ class RegistrySession:
             return response
         return self._http.send(url, headers | _authorization_header(renewed), method, body, timeout, output)
 
-    def _authorization(self, scopes: Scopes, rejected: str = "", challenge: Challenge | None = None) -> str:
+    def _authorization(self, scopes: Scopes, rejected: str = "", challenge: _Challenge | None = None) -> str:
         """Return the value of the Authorization header, or "" if the registry has not required one.
 
         After a failed request, `rejected` is the value that was sent, and `challenge` is the registry's response to it.
@@ -177,8 +196,8 @@ def encode_credential(user: str, password: str) -> str:
     return b64encode(f"{user}:{password}".encode()).decode()
 
 
-def _parse_challenge(response: Response) -> Challenge:
-    return Challenge.parse(response.headers.get_all("WWW-Authenticate", []))
+def _parse_challenge(response: Response) -> _Challenge:
+    return _Challenge.parse(response.headers.get_all("WWW-Authenticate", []))
 
 
 def _authorization_header(value: str) -> dict[str, str]:
@@ -201,3 +220,52 @@ def url_origin(url: str) -> tuple[str, str | None, int]:
     """
     parts = urlsplit(url)
     return parts.scheme, parts.hostname, parts.port or (443 if parts.scheme == "https" else 80)
+
+
+@dataclass(frozen=True, slots=True)
+class _Challenge:
+    """A challenge in a WWW-Authenticate header (RFC 9110, section 11.6.1)."""
+
+    scheme: str = ""
+    """The scheme in lowercase, or "" if there was no supported challenge."""
+
+    parameters: Mapping[str, str] = field(default_factory=dict)
+
+    @classmethod
+    def parse(cls, headers: Iterable[str]) -> _Challenge:
+        """Return the first Basic or Bearer challenge. Registries can offer other schemes before it."""
+        challenges: list[tuple[str, dict[str, str]]] = []
+        for item in _ITEM.finditer(", ".join(headers)):
+            name, quoted, plain = item.groups()
+            if quoted is None and plain is None:
+                challenges.append((name.lower(), {}))
+            elif challenges:
+                challenges[-1][1][name.lower()] = plain if quoted is None else re.sub(r"\\(.)", r"\1", quoted)
+        return next((cls(*challenge) for challenge in challenges if challenge[0] in ("basic", "bearer")), cls())
+
+
+def realm_is_trusted(realm: str, url: str, trusted: Collection[str] = ()) -> bool:
+    """Return whether the token service at `realm` may receive the credential for the registry at `url`.
+
+    It must be listed in `trusted`, or share the registry's domain, as auth.docker.io and registry-1.docker.io do.
+    """
+    try:
+        service, registry = urlsplit(realm), urlsplit(url)
+    except ValueError:
+        return False
+    if service.username is not None or not realm.isprintable():
+        return False
+    if f"{service.scheme}://{service.netloc}" in trusted:
+        return True
+    host, domain = service.hostname or "", _registrable_domain(registry.hostname or "")
+    is_encrypted = service.scheme in ("https", registry.scheme)
+    return is_encrypted and (host == domain or host.endswith(f".{domain}"))
+
+
+def _registrable_domain(host: str) -> str:
+    """Return the shortest domain that belongs to the owner of a host."""
+    labels = host.split(".")
+    if host.replace(".", "").isdigit() or ":" in host or ".".join(labels[-2:]) in _SHARED_DOMAINS:
+        return host
+    has_second_level_suffix = len(labels) > 2 and len(labels[-1]) == 2 and labels[-2] in _SECOND_LEVEL_LABELS
+    return ".".join(labels[-3 if has_second_level_suffix else -2 :])

@@ -8,6 +8,8 @@ from typing import Any
 
 import click
 
+from webhook.cli.commands.new.existing_workload import read_existing, read_objects
+from webhook.cli.commands.new.preflight import check_namespace
 from webhook.cli.group import Command
 from webhook.cli.options.builder import ENVIRONMENT_HELP, checked_as, checked_by
 from webhook.cli.options.common import connection_options, namespace_option, parsed_by
@@ -16,14 +18,11 @@ from webhook.common.plans.catalog import find_plan
 from webhook.common.runtime.errors import CommandError
 from webhook.common.runtime.terminal import echo_data, note, warn
 from webhook.common.text import PROGRAM, escape_controls, list_names, quote_value
-from webhook.diagnosis.cluster.existing_workload import read_existing, read_objects
-from webhook.diagnosis.cluster.preflight import check_namespace
 from webhook.inject.annotations.kinds import BIND, GROUP, OBJECT
 from webhook.inject.decide import INJECTION_LABEL
 from webhook.packages.generator.clustered import DEFAULT_STORAGE
 from webhook.packages.generator.data_notes import leftover_warnings
 from webhook.packages.generator.defaults import with_hooks_of
-from webhook.packages.generator.downgrades import downgrade_warnings
 from webhook.packages.generator.existing import Existing
 from webhook.packages.generator.flags import (
     FlagError,
@@ -40,7 +39,7 @@ from webhook.packages.generator.losses import check_known
 from webhook.packages.generator.model import (
     setup_of,
 )
-from webhook.packages.generator.notes import Preflight, all_notes
+from webhook.packages.generator.notes import Preflight, all_notes, downgrade_warnings
 from webhook.packages.images.building.build import release_tag
 from webhook.packages.images.habitat.builder_client import BuilderError
 from webhook.packages.images.habitat.builder_lookup import describe_from_builder
