@@ -15,8 +15,8 @@ import click
 
 from tools.docs import injected_pod, metrics_page, plans_table, pythons
 from webhook.admission.policy.schema import schema
+from webhook.cli.commands.policy import reference
 from webhook.cli.main import cli
-from webhook.cli.output import policy_reference
 from webhook.cli.output.annotations import as_markdown
 from webhook.cli.output.formats import markdown_cell, markdown_table
 from webhook.common.findings.apply_warnings import ApplyWarning
@@ -226,7 +226,7 @@ def _commands() -> str:
 
 def _policy() -> str:
     introduction = "[Set rules and defaults](policy.md) explains how to write, test, and apply a policy."
-    return _page("Policy reference", "`webhook/admission/policy`", introduction, policy_reference.markdown().rstrip())
+    return _page("Policy reference", "`webhook/admission/policy`", introduction, reference.markdown().rstrip())
 
 
 def _with_relative_links(text: str) -> str:

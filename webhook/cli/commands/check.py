@@ -1,16 +1,19 @@
 """`habitat-webhook check`: check whether an installation works, or whether a cluster is ready for one."""
 
 import time
+from collections.abc import Sequence
 from pathlib import Path
+from typing import Any
 
 import click
 
 from webhook.cli.group import Command
 from webhook.cli.options.common import connection_options, namespace_option, wait_option
-from webhook.cli.output.check_report import as_json, as_text
 from webhook.cli.output.formats import EXIT_STATUS_HELP, output_option, print_result
 from webhook.common.findings.links import DOCS_URL
+from webhook.common.findings.model import Finding, Severity, Trait
 from webhook.common.text import PROGRAM
+from webhook.diagnosis import formatting as findings
 from webhook.diagnosis.check import checks, preinstall
 from webhook.diagnosis.check.snapshot import ClusterSnapshot
 from webhook.diagnosis.cluster.connection import api_errors, connect
@@ -29,6 +32,15 @@ The checks are listed at
 {DOCS_URL}/troubleshooting.md#does-the-installation-work
 
 {EXIT_STATUS_HELP}"""
+
+
+_JSON_VERSION = 2
+
+_NEXT_STEPS = f"""
+Next:
+  {PROGRAM} doctor             find pods that were not injected, or have outdated settings
+  {PROGRAM} status -A          show workloads, and why pods are not ready
+  {PROGRAM} explain KIND/NAME  explain why the pods of a workload are injected or not"""
 
 
 @click.command(cls=Command, epilog=_EPILOG)
@@ -57,4 +69,48 @@ def check(
             if not has_errors(results) or time.monotonic() >= deadline:
                 break
             time.sleep(_POLL_SECONDS)
-    print_result(output, lambda: as_json(results), lambda: as_text(results, preinstall=pre), failed=has_errors(results))
+    print_result(
+        output, lambda: _as_json(results), lambda: _as_text(results, preinstall=pre), failed=has_errors(results)
+    )
+
+
+def _as_text(results: Sequence[Finding], *, preinstall: bool) -> str:
+    """Return the result of each check, followed by a conclusion."""
+    lines = [line for result in results for line in findings.finding_lines(result)]
+    known = [result for result in results if Trait.UNKNOWN not in result.kind.traits]
+    if findings.has_errors(results) and not findings.has_errors(known):
+        return "\n".join([*lines, f"Requests have failed, so the result is unknown: {findings.count_summary(results)}"])
+    return "\n".join([*lines, _preinstall_conclusion(results) if preinstall else _conclusion(results)])
+
+
+def _as_json(results: Sequence[Finding]) -> dict[str, Any]:
+    """Return the results as JSON values. docs/reference/json.md describes the fields."""
+    return {
+        "version": _JSON_VERSION,
+        "ok": not findings.has_errors(results),
+        "checks": list(map(findings.finding_json, results)),
+    }
+
+
+def _conclusion(results: Sequence[Finding]) -> str:
+    counts = findings.count_summary(results)
+    if findings.has_errors(results):
+        return (
+            f"habitat-webhook does not work: {counts}\n"
+            f"When it works again, `{PROGRAM} doctor` finds pods that were not injected."
+        )
+    was_called = any(
+        result.kind.code == checks.call.kind.code and result.kind.severity is Severity.OK for result in results
+    )
+    return f"{'habitat-webhook works' if was_called else 'No test pod reached the webhook'}: {counts}\n{_NEXT_STEPS}"
+
+
+def _preinstall_conclusion(results: Sequence[Finding]) -> str:
+    counts = findings.count_summary(results)
+    if findings.has_errors(results):
+        return f"habitat-webhook cannot be installed: {counts}"
+    return (
+        f"habitat-webhook can be installed: {counts}\n"
+        f"After the installation, run `{PROGRAM} check` to verify that the API server can reach the webhook's pods on "
+        "TCP port 10250."
+    )

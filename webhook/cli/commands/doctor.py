@@ -1,7 +1,9 @@
 """`habitat-webhook doctor`: find what is wrong with pods and workloads, and restart them with --fix."""
 
 import sys
+from collections.abc import Iterable
 from pathlib import Path
+from typing import Any
 
 import click
 
@@ -9,17 +11,17 @@ from webhook.admission.policy.policy import Policy
 from webhook.cli.group import Command
 from webhook.cli.options.common import connection_options, namespace_option, parsed_by
 from webhook.cli.options.manifests import load_policy
-from webhook.cli.output.doctor_report import as_json, findings_text, restarts_text, targets_text
 from webhook.cli.output.formats import output_option, print_result
 from webhook.common.findings.links import DOCS_URL
 from webhook.common.kube.client import Client
 from webhook.common.kube.errors import ApiError
 from webhook.common.runtime.terminal import echo
-from webhook.common.text import PROGRAM, pluralize
+from webhook.common.text import PROGRAM, escape_controls, pluralize
+from webhook.diagnosis import formatting as findings
 from webhook.diagnosis.cluster.connection import connect
 from webhook.diagnosis.cluster.doctor import examine_cluster
 from webhook.diagnosis.doctor.report import DoctorReport
-from webhook.diagnosis.restarts import restart
+from webhook.diagnosis.restarts import RestartTarget, restart
 
 _EPILOG = f"""\b
 Examples:
@@ -38,6 +40,9 @@ Exit status:
   1  errors were found, and --fix did not repair all of them
   2  invalid usage, or the cluster is unreachable
 """
+
+
+_JSON_VERSION = 2
 
 
 @click.command(cls=Command, epilog=_EPILOG)
@@ -71,10 +76,10 @@ def doctor(
         report = examine_cluster(client, namespace, policy)
         if fix:
             if output == "text":
-                echo(findings_text(report), err=False)
+                echo(_findings_text(report), err=False)
             _restart_workloads(client, report, confirm=output == "text" and not yes and sys.stdin.isatty())
-    as_text = restarts_text if fix else findings_text
-    print_result(output, lambda: as_json(report), lambda: as_text(report), failed=report.remaining_errors > 0)
+    as_text = _restarts_text if fix else _findings_text
+    print_result(output, lambda: _as_json(report), lambda: as_text(report), failed=report.remaining_errors > 0)
 
 
 def _restart_workloads(client: Client, report: DoctorReport, *, confirm: bool) -> None:
@@ -82,7 +87,7 @@ def _restart_workloads(client: Client, report: DoctorReport, *, confirm: bool) -
     restartable = [target for target in report.restart_targets if not target.obstacle]
     report.not_restarted = [(target, target.obstacle) for target in report.restart_targets if target.obstacle]
     if restartable and confirm:
-        echo(targets_text(restartable), err=True)
+        echo(_targets_text(restartable), err=True)
         if not click.confirm(f"Restart {pluralize(len(restartable), 'workload')}?", err=True):
             report.not_restarted += [(target, "you did not confirm") for target in restartable]
             return
@@ -92,3 +97,46 @@ def _restart_workloads(client: Client, report: DoctorReport, *, confirm: bool) -
             report.restarted.append(target)
         except ApiError as error:  # continue with the other workloads
             report.not_restarted.append((target, str(error)))
+
+
+def _findings_text(report: DoctorReport) -> str:
+    """Return the findings, what could not be checked, and a line of totals."""
+    lines = [line for finding in report.findings for line in findings.finding_lines(finding)]
+    lines += [f"{click.style('not checked:', fg='yellow')} {escape_controls(text)}" for text in report.unchecked]
+    examined = f"{pluralize(report.pods, 'pod')}, {pluralize(report.workloads, 'workload')}"
+    summary = findings.count_summary(report.findings, is_partial=bool(report.unchecked))
+    return "\n".join([*lines, f"{examined}: {summary}"])
+
+
+def _targets_text(targets: Iterable[RestartTarget]) -> str:
+    """Return the list of workloads that --fix is about to restart."""
+    return "\n".join(f"  {escape_controls(_label(target))}" for target in targets)
+
+
+def _restarts_text(report: DoctorReport) -> str:
+    """Return what --fix has restarted, and what it has not."""
+    lines = [f"restarted {_label(target)}" for target in report.restarted]
+    lines += [f"not restarted: {_label(target)}: {reason}" for target, reason in report.not_restarted]
+    return "\n".join(map(escape_controls, lines)) or "nothing to restart"
+
+
+def _as_json(report: DoctorReport) -> dict[str, Any]:
+    """Return the report as JSON values. docs/reference/json.md describes the fields."""
+    return {
+        "version": _JSON_VERSION,
+        "ok": not report.remaining_errors,
+        "pods": report.pods,
+        "workloads": report.workloads,
+        "notLookedAt": report.unchecked,
+        "findings": list(map(findings.finding_json, report.findings)),
+        "restarted": [_target_json(target) for target in report.restarted],
+        "notRestarted": [_target_json(target) | {"why": reason} for target, reason in report.not_restarted],
+    }
+
+
+def _target_json(target: RestartTarget) -> dict[str, str]:
+    return {"namespace": target.workload.namespace, "kind": target.workload.kind, "name": target.workload.name}
+
+
+def _label(target: RestartTarget) -> str:
+    return f"{target.workload} in namespace {target.workload.namespace}"

@@ -12,14 +12,7 @@ from webhook.common.manifests.substitution import DISABLED, MARKER, count_variab
 from webhook.common.objects.raw import controller_of, mapping
 from webhook.inject import uninject
 from webhook.inject.patch import escape
-from webhook.inject.workloads import (
-    TEMPLATES,
-    KubeObject,
-    iter_objects,
-    json_pointer,
-    value_at,
-    with_values,
-)
+from webhook.inject.workloads import TEMPLATES, KubeObject, iter_objects, json_pointer, value_at, with_values
 
 ASSUMED_NAMESPACE = "default"
 

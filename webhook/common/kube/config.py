@@ -1,14 +1,31 @@
 """Find the cluster and the credential: the pod's ServiceAccount, or a kubeconfig."""
 
 import os
+import re
+import ssl
+from base64 import b64encode
+from collections.abc import Callable, Sequence
 from pathlib import Path
+from urllib.parse import quote, unquote
 
-from webhook.common.kube import credentials
+import urllib3
+from urllib3 import HTTPHeaderDict
+
 from webhook.common.kube import service_account as serviceaccount
-from webhook.common.kube.access import Access
-from webhook.common.kube.kubeconfig import NoContextError
+from webhook.common.kube import transport
+from webhook.common.kube.access import Access, Credentials
+from webhook.common.kube.auth_providers import provider_authorization
+from webhook.common.kube.errors import ConfigError
+from webhook.common.kube.kubeconfig import Entry, NoContextError, select_context
+from webhook.common.kube.plugins import Plugin
+from webhook.common.runtime.files import LatestContent
 
 DEFAULT_KUBECONFIG = "~/.kube/config"
+
+
+_LOGIN = re.compile(r"(?<=://)([^/]*)@")
+_HEADER_NAME_PUNCTUATION = "!#$&'*+^`|"
+"""The characters that a header name may contain, besides letters, digits and `_.-~`."""
 
 
 def load(kubeconfig: Path | None, context: str, *, connections: int, as_user: bool = False) -> Access:
@@ -28,8 +45,117 @@ def load(kubeconfig: Path | None, context: str, *, connections: int, as_user: bo
     # Unlike Path.expanduser, this leaves "~" alone if the user has no home directory, as in many containers.
     files = [Path(os.path.expanduser(name)) for name in names]  # noqa: PTH111
     try:
-        return credentials.load(files, context, connections)
+        return _load_context(files, context, connections)
     except NoContextError:
         if not in_pod:
             raise
     return serviceaccount.load(connections)
+
+
+def _load_context(files: Sequence[Path], context: str, connections: int) -> Access:
+    """Return the access for a context, or for the current one if `context` is empty. Raises ConfigError."""
+    try:
+        return _build_access(*select_context(files, context), connections)
+    except OSError as error:
+        raise ConfigError(f"{', '.join(map(str, files))}: {error.strerror}: {error.filename}") from None
+
+
+def _build_access(context: Entry, cluster: Entry, user: Entry, connections: int) -> Access:
+    read_ca, verify = (
+        cluster.reader("certificate-authority"),
+        cluster.fields.get("insecure-skip-tls-verify") is not True,
+    )
+    ca = read_ca()
+    if ca and not verify:
+        raise cluster.error("has a certificate authority and `insecure-skip-tls-verify: true`; remove one of them")
+    url = cluster.text("server").partition("?")[0].rstrip("/")
+    if not url:
+        raise cluster.error("has no `server`")
+    if "://" not in url:
+        url = f"http{'s' if ca or not verify else ''}://{url}"
+    url, login = _without_login(url)
+    server = transport.Server(url, connections, cluster.text("proxy-url"), cluster.text("tls-server-name"), verify)
+    if not server.is_valid:
+        raise cluster.error("has a `server` that is not a valid address; allowed: https://HOST:PORT")
+    if not verify:
+        # urllib3 would warn on every request. Callers check `Client.verified` instead.
+        urllib3.disable_warnings(urllib3.exceptions.InsecureRequestWarning)
+    try:
+        return Access(
+            server,
+            read_ca,
+            _user_credentials(user, cluster, login) if server.has_tls else Credentials,  # None are sent without TLS.
+            namespace=context.text("namespace") or serviceaccount.namespace(),
+            context=context.name,
+            impersonation=_impersonation_headers(user),
+        )
+    except ssl.SSLError as error:
+        problem = f"a certificate or key of {cluster.label} or {user.label} is invalid"
+        raise ConfigError(f"{context.file}: {problem} ({getattr(error, 'reason', None) or error})") from None
+
+
+def _without_login(url: str) -> tuple[str, str]:
+    """Return a URL without `user:password@`, so that messages can name it, and the Authorization header for that."""
+    match = _LOGIN.search(url)
+    if not match:
+        return url, ""
+    name, _, password = match[1].partition(":")
+    return url[: match.start()] + url[match.end() :], _basic_authorization(unquote(name), unquote(password))
+
+
+def _basic_authorization(name: str, password: str) -> str:
+    return f"Basic {b64encode(f'{name}:{password}'.encode()).decode()}"
+
+
+def _user_credentials(user: Entry, cluster: Entry, login: str) -> Callable[[], Credentials]:
+    """Return a function that returns the credentials of a user, with the precedence of client-go.
+
+    The `login` in the server's URL wins: net/http sets it first (`send` in client.go), and client-go replaces no
+    Authorization header (`transport/round_trippers.go`). Both functions raise ConfigError or OSError.
+    """
+    certificate = user.reader("client-certificate")
+    key = user.reader("client-key") if certificate() else bytes
+    if certificate() and not key():
+        raise user.error("has a `client-certificate` without a `client-key`")
+    authorization = (lambda: login) if login else _static_authorization(user)
+    if not authorization:
+        if user.fields.get("exec") is not None and not certificate():
+            return Plugin(user, cluster)
+        if user.fields.get("auth-provider") is not None:
+            authorization = provider_authorization(user)
+    return lambda: Credentials(authorization() if authorization else "", certificate(), key())
+
+
+def _static_authorization(user: Entry) -> Callable[[], str] | None:
+    """Return a function that returns the Authorization header, or None if the user has no token or password."""
+    token, file = user.text("token"), user.path("tokenFile")
+    if file:
+        read_token = LatestContent(file, token.encode() or file.read_bytes())
+        return lambda: f"Bearer {read_token().decode('latin-1').strip()}"
+    if token:
+        return lambda: f"Bearer {token}"
+    name, password = user.text("username"), user.text("password")
+    if name or password:
+        return lambda: _basic_authorization(name, password)
+    return None
+
+
+def _impersonation_headers(user: Entry) -> HTTPHeaderDict:
+    """Return the headers that name another user to impersonate."""
+    name, uid = user.text("as"), user.text("as-uid")
+    groups, extra = user.fields.get("as-groups") or [], user.fields.get("as-user-extra") or {}
+    if not name and (uid or groups or extra):
+        raise user.error("has `as-uid`, `as-groups` or `as-user-extra` without `as`; add `as`")
+    lists = [groups, *extra.values()] if isinstance(extra, dict) else [None]
+    if not all(isinstance(values, list) and all(isinstance(value, str) for value in values) for values in lists):
+        raise user.error("has an `as-groups` or `as-user-extra` that does not consist of lists of strings")
+    headers = HTTPHeaderDict()
+    values_by_header = {"User": [name], "Uid": [uid], "Group": groups}
+    for key, values in (
+        values_by_header | {f"Extra-{quote(str(key), _HEADER_NAME_PUNCTUATION)}": extra[key] for key in extra}
+    ).items():
+        for value in filter(None, values):
+            if not value.isprintable():
+                raise user.error("impersonates a user, group or extra value with control characters")
+            headers.add(f"Impersonate-{key}", value.encode().decode("latin-1"))  # This sends it as UTF-8.
+    return headers

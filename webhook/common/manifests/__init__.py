@@ -1,8 +1,7 @@
 """Read and write manifests in YAML and JSON, and keep their comments and layout when they change.
 
 `documents` reads files into `Document`s. It uses `encoding` for the bytes, `json_stream` for JSON, and `nodes`,
-`events` and `scalars` to parse YAML as Kubernetes does. `syntax_hints` explains common syntax errors, and `repairs`
-finds their lines.
+`events` and `scalars` to parse YAML as Kubernetes does. `repairs` explains common syntax errors, and finds their lines.
 
 `output` writes a document with a new value. `edit` changes only the affected lines, `compare` matches old and new
 values, `write` formats new YAML, and `verify` checks that the result reads back correctly. `installation`

@@ -25,7 +25,7 @@ from webhook.diagnosis.explain.explanation import compare_with_new_injection
 from webhook.diagnosis.explain.installation_context import DEFAULT_INSTALLATION, InstallationContext
 from webhook.diagnosis.explain.resources import DEPLOYMENT
 from webhook.diagnosis.queries import FailureLimit, collection_path, labeled_namespaces, list_objects, read_namespace
-from webhook.diagnosis.status.architecture import shows_wrong_architecture
+from webhook.diagnosis.status.image import shows_wrong_architecture
 from webhook.inject.namespaces import Namespace
 
 Object = dict[str, Any]

@@ -1,6 +1,6 @@
 """Connect to a cluster, and turn API errors into messages for the user."""
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
 from pathlib import Path
 
@@ -10,7 +10,11 @@ from webhook.common.commands import Quoted, command
 from webhook.common.kube.client import Client
 from webhook.common.kube.errors import NO_CREDENTIAL, NO_RESPONSE, ApiError, ConfigError
 from webhook.common.runtime.errors import CommandError
+from webhook.common.runtime.log import Log
 from webhook.common.runtime.terminal import echo
+
+SILENT_LOG = Log("critical")
+"""The log for the informers of a command, whose standard output is for its report."""
 
 
 @contextmanager
@@ -76,3 +80,22 @@ def connection_arguments(kubeconfig: Path | None, context: str) -> Quoted:
     """Return the connection options that were given, quoted for a shell, to append to a suggested command."""
     options = {"--kubeconfig": str(kubeconfig or ""), "--context": context}
     return Quoted("".join(command(f" {name} {{}}", value) for name, value in options.items() if value))
+
+
+class WatchErrors:
+    """The current error of each informer. `on_change` is called from an informer's thread when one changes."""
+
+    def __init__(self, on_change: Callable[[], None] = lambda: None) -> None:
+        self._on_change = on_change
+        self._errors: dict[str, str] = {}
+
+    def record(self, informer: str, error: str) -> None:
+        """Record the error of an informer, or "" if it has recovered."""
+        if error != self._errors.get(informer, ""):
+            self._errors[informer] = error
+            self._on_change()
+
+    @property
+    def text(self) -> str:
+        """The current error of one of the informers, or "" if all of them are connected."""
+        return next(filter(None, self._errors.copy().values()), "")

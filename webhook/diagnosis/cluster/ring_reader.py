@@ -19,14 +19,13 @@ from webhook.common.objects.raw import mapping, string
 from webhook.common.runtime.errors import CommandError
 from webhook.diagnosis.cluster.changed_defaults import moved_group_findings
 from webhook.diagnosis.cluster.connection import api_errors, connect
-from webhook.diagnosis.cluster.evidence import with_dependencies
+from webhook.diagnosis.cluster.evidence import UnreadyPods, with_dependencies
 from webhook.diagnosis.cluster.injection_off import injection_off_findings
 from webhook.diagnosis.cluster.pod_events import with_listening_ports
 from webhook.diagnosis.cluster.pod_logs import MAX_LOGS, ObservedPod
 from webhook.diagnosis.cluster.reach import InstallationReach
 from webhook.diagnosis.cluster.reads import Object, Reads
 from webhook.diagnosis.cluster.refusals import read_refusals
-from webhook.diagnosis.cluster.unready_pods import UnreadyPods
 from webhook.diagnosis.explain import installed
 from webhook.diagnosis.explain.resources import NETWORK_POLICY, SECRET, SERVICE, WITH_ROLLOUTS, Resource
 from webhook.diagnosis.queries import collection_path, list_objects, read_namespace, server_time
@@ -34,7 +33,6 @@ from webhook.diagnosis.status import client_services, network_policies, redactio
 from webhook.diagnosis.status.examine import build_report, managed_keys, rings_with_unknown_peers
 from webhook.diagnosis.status.failed_creates import failed_create_findings
 from webhook.diagnosis.status.lease import ControllerLease, read_lease
-from webhook.diagnosis.status.lockouts import with_lockouts
 from webhook.diagnosis.status.next_steps import with_names
 from webhook.diagnosis.status.outages import visible_outages
 from webhook.diagnosis.status.refusals import refused_secrets
@@ -43,6 +41,7 @@ from webhook.diagnosis.status.reported import flagged_pods
 from webhook.diagnosis.status.safeguards import read_safeguards
 from webhook.diagnosis.status.services import Evidence
 from webhook.diagnosis.status.startup import unready_container
+from webhook.diagnosis.status.unwatched import with_lockouts
 from webhook.diagnosis.status.update_strategy import has_strategy
 from webhook.diagnosis.status.workloads import WorkloadObject, with_workloads
 from webhook.diagnosis.unchecked import CONTROLLER, Unchecked

@@ -9,7 +9,7 @@ reading at `generate`, which calls these steps:
 3. `own_edits` adds what the user has put into the running workload, which `fields` splits up. `object_edits` does the
    same for some fields of Services and of the PodDisruptionBudget.
 4. `losses` refuses a manifest that would lose data, or have a public password.
-5. `comparison` names each change of a live object, and `refusals` the changes that kubectl cannot make.
+5. `comparison` names each change of a live object, and the changes that kubectl cannot make.
 
 `notes`, `data_notes`, and `bind_notes` list what the user still has to do.
 """

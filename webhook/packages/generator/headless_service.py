@@ -9,10 +9,10 @@ from collections.abc import Iterator
 
 from webhook.common.commands import command
 from webhook.common.objects.raw import annotations_of, mapping, sequence
+from webhook.packages.generator.comparison import service_address_note
 from webhook.packages.generator.existing import Existing, StoredObject
 from webhook.packages.generator.fields import CLUSTER_IP
 from webhook.packages.generator.model import WorkloadOptions
-from webhook.packages.generator.refusals import service_address_note
 from webhook.packages.images.habitat.description import Description
 
 GENERATED = "new.habitat.sh/generated"

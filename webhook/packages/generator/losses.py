@@ -10,12 +10,7 @@ from webhook.common.findings.links import DOCS_URL, MOVE_TO_VOLUME
 from webhook.common.objects.volumes import data_folder, is_persistent, outlives_pod
 from webhook.common.runtime.errors import CommandError
 from webhook.packages.generator.comparison import replaces_pods
-from webhook.packages.generator.data_notes import (
-    better_shape,
-    development_cure,
-    development_problem,
-    joins_group,
-)
+from webhook.packages.generator.data_notes import better_shape, development_cure, development_problem, joins_group
 from webhook.packages.generator.existing import Existing, StoredWorkload
 from webhook.packages.generator.model import WorkloadOptions
 from webhook.packages.generator.setting_paths import config_flag, flatten, split_path

@@ -19,12 +19,7 @@ from webhook.inject import lifecycle
 from webhook.inject.annotations.variables import escape_references
 from webhook.inject.startup import PROBE_TIMEOUT_SECONDS
 from webhook.packages.generator.data_notes import data_warning
-from webhook.packages.generator.model import (
-    NamedPort,
-    WorkloadOptions,
-    member_ports,
-    named_ports,
-)
+from webhook.packages.generator.model import NamedPort, WorkloadOptions, member_ports, named_ports
 from webhook.packages.generator.mounts import mount_lines
 from webhook.packages.generator.other_objects import FLUX_MARKER, metadata_lines, other_objects, port_entry
 from webhook.packages.generator.pod_annotations import MAX_COMMENT_WIDTH, annotation_lines

@@ -7,12 +7,7 @@ from webhook.common.manifests.scalars import render_scalar
 from webhook.common.manifests.substitution import DISABLED, MARKER
 from webhook.common.manifests.write import entry_lines
 from webhook.packages.generator.headless_service import GENERATED
-from webhook.packages.generator.model import (
-    NamedPort,
-    WorkloadOptions,
-    followers_service_name,
-    leader_service_name,
-)
+from webhook.packages.generator.model import NamedPort, WorkloadOptions, followers_service_name, leader_service_name
 from webhook.packages.generator.mounts import config_map_key
 from webhook.packages.hooks import hook_files
 

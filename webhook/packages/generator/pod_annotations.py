@@ -17,12 +17,7 @@ from webhook.packages.generator.maintenance import (
     RESTART_DELAY_SECONDS,
     RESTART_DELAY_VERSION,
 )
-from webhook.packages.generator.model import (
-    WorkloadOptions,
-    bind_names,
-    bind_placeholders,
-    required_port,
-)
+from webhook.packages.generator.model import WorkloadOptions, bind_names, bind_placeholders, required_port
 from webhook.packages.images.habitat.description import Description
 from webhook.packages.images.naming import default_repository
 

@@ -5,7 +5,7 @@ which rumors each Supervisor has, a planner returns those that it lacks, and `de
 
 - `forwarding` repeats the rumors of real members, because a round of gossip grows with the age of a ring.
 - `first` replaces the member that a bind has as `first`, because a Supervisor keeps a dead one there.
-- `service_binds` describes a Kubernetes Service as a group with one member. `backends` finds what its pods export,
+- `deliverer` describes a Kubernetes Service as a group with one member. `backends` finds what its pods export,
   and `offers` chooses among that. `repeater` restores such a bind while no controller is active.
 
 Design decisions:

@@ -12,8 +12,7 @@ from pathlib import Path
 import pytest
 
 from tests.packages.images.random_images import random_image
-from webhook.packages.images.oci.archive import write_archive
-from webhook.packages.images.oci.image import Image, digest
+from webhook.packages.images.oci.image import Image, digest, write_archive
 
 NAME = "registry.example.com/core/redis:8.2.1-20261102120000"
 

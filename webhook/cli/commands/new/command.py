@@ -36,9 +36,7 @@ from webhook.packages.generator.flags import (
 from webhook.packages.generator.generate import generate
 from webhook.packages.generator.headless_service import needs_headless_service
 from webhook.packages.generator.losses import check_known
-from webhook.packages.generator.model import (
-    setup_of,
-)
+from webhook.packages.generator.model import setup_of
 from webhook.packages.generator.notes import Preflight, all_notes, downgrade_warnings
 from webhook.packages.images.building.build import release_tag
 from webhook.packages.images.habitat.builder_client import BuilderError

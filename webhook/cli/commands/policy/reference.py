@@ -1,11 +1,18 @@
 """`habitat-webhook policy reference`: print the reference of the policy file."""
 
+from collections.abc import Iterable, Iterator
+
 import click
 
+from webhook.admission.policy.cases import SUITE
+from webhook.admission.policy.grammar import DOCUMENT, MAX_RULES
+from webhook.admission.policy.precedence import REFUSED, Level, table
+from webhook.admission.policy.reader import MAX_BYTES
 from webhook.admission.policy.schema import schema
+from webhook.admission.policy.shapes import ListOf, Object, Shape
+from webhook.admission.policy.values import NAMES
 from webhook.cli.group import Command
-from webhook.cli.output.formats import format_option
-from webhook.cli.output.policy_reference import markdown
+from webhook.cli.output.formats import format_option, markdown_cell, markdown_table
 from webhook.common.manifests.json_stream import dump_json
 from webhook.common.runtime.terminal import echo_data
 from webhook.common.text import PROGRAM
@@ -22,3 +29,69 @@ Examples:
 def reference(output: str) -> None:
     """Print the reference of the policy file, or its JSON Schema."""
     echo_data(dump_json(schema()) if output == "schema" else markdown())
+
+
+def markdown() -> str:
+    """Return the tables of docs/reference/policy.md."""
+    lines = [
+        *_heading("Order of precedence", anchor="who-wins"),
+        *_precedence(),
+        *_heading("Keys of a policy file", anchor="every-key"),
+        *_key_table(DOCUMENT),
+        *_limits(),
+        *_heading("Keys of a test file", anchor="every-key-of-a-test"),
+        *_key_table(SUITE),
+    ]
+    return "\n".join(lines)
+
+
+def _heading(title: str, *, anchor: str) -> list[str]:
+    """Return a heading with an explicit anchor, which other pages link to."""
+    return [f'<a id="{anchor}"></a>', "", f"## {title}", ""]
+
+
+def _precedence() -> Iterator[str]:
+    yield "The first source in this table that sets a value wins."
+    yield ""
+    conflicts, rows = list(table()), []
+    for level in Level:
+        own_conflicts = [conflict for conflict in conflicts if conflict.stronger is level]
+        overridden = [conflict.weaker.title for conflict in own_conflicts if conflict.result != REFUSED]
+        refused = [conflict.weaker.title for conflict in own_conflicts if conflict.result == REFUSED]
+        text = ", ".join(overridden) + "".join(f"; a {title} with another value is refused" for title in refused)
+        rows.append((level.title, level.written_as, text))
+    yield from markdown_table(("source", "written as", "overrides"), rows)
+
+
+def _limits() -> Iterator[str]:
+    yield f"A policy can have at most {MAX_RULES:,} rules and {MAX_BYTES:,} bytes, the size limit of a ConfigMap."
+    yield ""
+    links = ", ".join(f"[{name}](reference/annotations.md#{name})" for name in NAMES)
+    yield f"A policy can control these options: {links}."
+    yield "`allow` and `deny` can also name [follow](reference/annotations.md#follow)."
+    yield ""
+
+
+def _key_table(root: Object) -> Iterable[str]:
+    return markdown_table(("key", "value", "meaning", "example"), _key_rows(root, "", set()))
+
+
+def _key_rows(parent: Object, path: str, described: set[str]) -> Iterator[tuple[str, ...]]:
+    """Yield a row for each key, followed by the rows of its nested keys.
+
+    `described` collects the names of the objects in the table, so that an object with several uses appears only once.
+    """
+    described.add(parent.name)
+    for name, key in parent.keys.items():
+        required = " (required)" if key.required else ""
+        example = f"`{key.example}`" if key.example else ""
+        doc = markdown_cell(key.doc).replace("*", "\\*")
+        yield f"`{path}{name}`{required}", markdown_cell(key.shape.title), doc, example
+        if (nested := _nested_object(key.shape)) and nested.name not in described:
+            yield from _key_rows(nested, f"{path}{name}{'[]' if isinstance(key.shape, ListOf) else ''}.", described)
+
+
+def _nested_object(shape: Shape) -> Object | None:
+    if isinstance(shape, ListOf):
+        return _nested_object(shape.item)
+    return shape if isinstance(shape, Object) else None

@@ -1,5 +1,6 @@
 """Build an image that contains a service package, its dependencies, and the Supervisor."""
 
+import os
 import threading
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
@@ -19,7 +20,7 @@ from webhook.packages.images.habitat.sources import Sources
 from webhook.packages.images.habitat.supervisors import SupervisorChoice, SupervisorSelection, resolve_supervisor
 from webhook.packages.images.habitat.unpack import SizeLimit
 from webhook.packages.images.oci.image import Image, Layer
-from webhook.packages.images.parallel import available_cpus, map_in_parallel
+from webhook.packages.images.parallel import map_in_parallel
 from webhook.packages.images.progress import Advance, Progress, no_progress
 
 SUPERVISOR_LABEL = "sh.habitat.supervisor"
@@ -128,7 +129,8 @@ class _LayerWriter:
                 report_progress(count)
 
             write_layer = partial(self._write_layer, advance=advance, keep_contents=keep_contents)
-            layers = map_in_parallel(write_layer, layer_harts, min(available_cpus(), _MAX_PARALLEL_LAYERS), stopped.set)
+            threads = min(os.process_cpu_count() or 1, _MAX_PARALLEL_LAYERS)
+            layers = map_in_parallel(write_layer, layer_harts, threads, stopped.set)
         by_group = dict(zip(largest_first, layers, strict=True))
         return [by_group[group] for group in groups]
 

@@ -1,8 +1,8 @@
 """Find, verify, and read Habitat packages.
 
 - Names: `release` has packages, releases, and their image tags. `ident` has fully qualified identifiers.
-- Builder: `builder_client` is the API client. `builder_lookup` searches channels with it, `builder_download` downloads
-  files, and `builder_depot` caches them. `defaults` has the settings that are needed without a client.
+- Builder: `builder_client` is the API client. `builder_lookup` searches channels with it, and `builder_depot` downloads
+  and caches files. `defaults` has the settings that are needed without a client.
 - Local files: `local_folder` indexes .hart files and keys. `local_build` finds the caches of `hab`, and
   the result of `hab pkg build`. `hab_settings` reads the Builder and the token of `hab`.
 - `sources` combines local files and Builder. It returns only packages whose signature `hart` and `keys` have verified.

@@ -1,11 +1,11 @@
 """Write OCI images, and exchange them with container registries.
 
-- Formats: `image` models layers and manifests. `tarball` and `compress` write
-  reproducible layers, `archive` writes an image to a file, and `sbom` lists its packages.
+- Formats: `image` models layers and manifests, and writes them to an archive. `tarball` and `compress` write
+  reproducible layers, and `sbom` lists its packages.
 - Pushing: `push` is the entry point. It sends blobs with `upload`, which can use the repositories that `mounts`
   remembers. It reads existing tags with `tags`, and attaches the SBOM.
 - Requests: a `repository` adds retries and redirects to a `session`, which responds to the registry's authentication
   challenge.
-- Access: on a workstation, `connection` uses the `user_credentials` of Docker and Podman. In the cluster, `registry`
+- Access: on a workstation, `connection` uses the credentials of Docker and Podman. In the cluster, `registry`
   restricts requests to the allowed registries, and checks whether images exist.
 """

@@ -6,6 +6,7 @@ on the number of CPUs or on the sizes of the writes.
 """
 
 import hashlib
+import os
 import struct
 from collections import deque
 from concurrent.futures import Future, ThreadPoolExecutor
@@ -16,7 +17,6 @@ from typing import BinaryIO
 from zlib_ng import zlib_ng
 
 from webhook.packages.images.oci.image import GZIP_LAYER, Layer
-from webhook.packages.images.parallel import available_cpus
 
 _LEVEL = 3
 """At this level, layers are about as large as those of buildah (`make bench-images`)."""
@@ -76,7 +76,7 @@ class GzipWriter:
 
 @cache
 def _pool() -> ThreadPoolExecutor:
-    return ThreadPoolExecutor(available_cpus(), thread_name_prefix="gzip")
+    return ThreadPoolExecutor(os.process_cpu_count(), thread_name_prefix="gzip")
 
 
 def _deflate(block: bytes, dictionary: bytes, flush_mode: int) -> bytes:
