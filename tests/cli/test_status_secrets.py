@@ -5,9 +5,11 @@ import base64
 import pytest
 
 from tests.cli.test_status_quotes import BACK_OFF, event, stuck
-from tests.cli.test_status_services import ago, crashes, log, pods
+from tests.cli.test_status_services import STARTED, ago, crashes, log, pods
+from tests.support.kubelet_events import probe_event
 
 KEY = base64.b64encode(bytes(range(32))).decode()
+OWN_PROBE = {"readinessProbe": {"exec": {"command": ["check-login"]}}}
 TOKEN = bytes(range(32)).hex()
 USER_TOML = '[database]\nurl = "postgres://shop:hunter2@db/orders"\nmode = "fast s3cr3t"\npin = 471\n'
 
@@ -99,3 +101,27 @@ def test_output_is_not_quoted_after_the_last_pod_of_a_provider_is_gone(api, bind
     api["services/db"] = {"metadata": {"name": "db", "namespace": "shop"}, "spec": spec}
     api.update({"pods": pods(ready=False, bind=bind), "endpointslices": [], "log": log(*crashes(3, "no hunter2"))})
     assert ("hunter2" in shown(api), "which has no pods" in shown(api)) == (False, True)
+
+
+def test_probe_of_the_user_is_not_quoted_without_the_provider(api):
+    [consumer] = pods(ready=False, bind="db:postgres.default", container=OWN_PROBE)
+    api.update(pods=[consumer], events=[probe_event(consumer, "Readiness probe failed: no hunter2")], log=log(STARTED))
+    assert ("hunter2" in shown(api), "which has no pods" in shown(api)) == (False, True)
+
+
+def test_output_is_quoted_while_a_provider_outside_the_ring_is_not_ready(api):
+    spec = {"clusterIP": "10.96.0.9", "selector": {"app": "db"}, "ports": [{"port": 5432}]}
+    api["services/db"] = {"metadata": {"name": "db", "namespace": "shop"}, "spec": spec}
+    metadata = {"name": "db-1", "namespace": "shop", "labels": {"kubernetes.io/service-name": "db"}}
+    api["endpointslices"] = [{"metadata": metadata, "ports": [{}], "endpoints": [{"conditions": {"ready": False}}]}]
+    api.update({"pods": pods(ready=False, bind="db:service/db"), "log": log(*crashes(3, "gunicorn: not found"))})
+    assert "  > gunicorn: not found\n" in shown(api)
+
+
+@pytest.mark.parametrize("bind", ["db:postgres.default", "db:service/db.infra:5432"])
+def test_output_is_not_quoted_if_the_provider_may_be_in_a_namespace_that_was_not_read(api, bind):
+    spec = {"clusterIP": "10.96.0.9", "selector": {"app": "db"}, "ports": [{"port": 5432}]}
+    api["services/db"] = {"metadata": {"name": "db", "namespace": "infra"}, "spec": spec}
+    api.update({"pods": pods(ready=False, bind=bind), "endpointslices": 403, "log": log(*crashes(3, "no hunter2"))})
+    text = api.run("status", "--shared-rings=default.shop").output
+    assert ("hunter2" in text, "in this namespace; try -A" in text) == (False, True)

@@ -139,16 +139,13 @@ def _locked_out_handlers(pod: Mapping[str, Any], spec: SupervisorSpec, context: 
     checks_istio = not context.pod_exists
     moved_request = re.compile(rf'(?<!"tcpSocket":{{)"port":{spec.options.http_port}\b')
     for container in containers_of(pod):
-        for variable in sequence(container, "env"):
-            if (
-                checks_istio
-                and variable.get("name") == ISTIO_PROBES
-                and moved_request.search(variable.get("value") or "")
-            ):
-                yield "a probe that Istio has rewritten"
-        handlers = {name: mapping(container, name) for name in PROBES}
-        handlers |= {name: mapping(mapping(container, "lifecycle"), name) for name in ("postStart", "preStop")}
-        for name, handler in handlers.items():
+        values = (each.get("value") or "" for each in sequence(container, "env") if each.get("name") == ISTIO_PROBES)
+        if checks_istio and any(map(moved_request.search, values)):
+            yield "a probe that Istio has rewritten"
+        owners = dict.fromkeys(PROBES, container) | dict.fromkeys(
+            ("postStart", "preStop"), mapping(container, "lifecycle")
+        )
+        for name, handler in ((name, mapping(owner, name)) for name, owner in owners.items() if name in owner):
             request = mapping(handler, "httpGet")
             command = " ".join(map(str, sequence(mapping(handler, "exec"), "command")))
             if spec.has_managed_token:

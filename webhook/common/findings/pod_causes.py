@@ -138,8 +138,9 @@ class Cause(FindingKind, Enum):
         Severity.ERROR,
         "The service runs, but the injected startup probe does not pass, so the pod does not become Ready.",
         (
-            "To see where the service listens, run: kubectl exec POD -c CONTAINER -- netstat -ltn. "
-            "If it listens on 127.0.0.1, configure it to listen on all addresses, because no client can reach "
+            "Run `kubectl exec POD -c CONTAINER -- netstat -ltn` to see where the service listens. The ports 9631, "
+            "9632, and 9638 are the Supervisor's. "
+            "If the service listens on 127.0.0.1, configure it to listen on all addresses, because no client can reach "
             "it either. If it listens on another port, correct its configuration. To keep that port instead, first "
             "set the Service's targetPort to the name of the container's port, so that the old pods keep serving. "
             "Then change the containerPort, and habitat.sh/ready-port if it is a number. If the service has no port, "

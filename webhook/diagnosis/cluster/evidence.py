@@ -123,31 +123,38 @@ def _bound_services(reads: Reads, pods: Iterable[RingPod]) -> dict[Name, BindTar
     targets = {(bind.namespace, bind.service) for pod in pods for bind in pod.service_binds}
     found = reads.find(SERVICE, targets, _with_selector)
     selectors = {name: each[1] for name, each in found.items() if each and each[0].cluster_ip}
-    slices = reads.by_namespace(ENDPOINT_SLICE, {name[0] for name in selectors}, _ready_service, labels=_SERVICE_NAME)
-    serving = {(namespace, name) for namespace, names in slices.items() for name in names}
-    empty = {name for name in selectors if name[0] in slices and name not in serving}
+    slices = reads.by_namespace(ENDPOINT_SLICE, {name[0] for name in selectors}, _endpoints, labels=_SERVICE_NAME)
+    states = {
+        ((namespace, name), is_ready)
+        for namespace, each in slices.items()
+        for name, ready in each
+        for is_ready in ready
+    }
+    empty = {name for name in selectors if name[0] in slices and (name, True) not in states}
     idle = _idle_pod_labels(reads, {namespace for namespace, _ in empty})
 
     def is_idle(name: Name, templates: Sequence[Mapping[str, str]]) -> bool:
         return bool(selectors[name]) and any(selectors[name].items() <= labels.items() for labels in templates)
 
-    return {
-        name: BindTarget(each and each[0], name in empty, name in empty and is_idle(name, idle.get(name[0], ())))
-        for name, each in found.items()
-    }
+    def target(name: Name, service: BoundService | None) -> BindTarget:
+        if name not in empty:
+            return BindTarget(service)
+        return BindTarget(service, True, is_idle(name, idle.get(name[0], ())), (name, False) in states)
+
+    return {name: target(name, each and each[0]) for name, each in found.items()}
 
 
 def _with_selector(raw: Object) -> tuple[BoundService, Mapping[str, str]]:
     return bound_service(raw), mapping(mapping(raw, "spec"), "selector")
 
 
-def _ready_service(endpoint_slice: Object) -> str:
-    """Return the name of a slice's Service if the slice has a ready endpoint, and otherwise ""."""
+def _endpoints(endpoint_slice: Object) -> tuple[str, set[bool]]:
+    """Return the name of a slice's Service, and whether each of its endpoints gets traffic."""
     # Pods that lack the named target ports are listed in a slice without ports, and get no traffic.
-    endpoints = sequence(endpoint_slice, "endpoints") if endpoint_slice.get("ports") else ()
     # An endpoint without the condition counts as ready (Kubernetes API reference, EndpointConditions).
-    is_ready = any(mapping(endpoint, "conditions").get("ready") is not False for endpoint in endpoints)
-    return string(mapping(endpoint_slice["metadata"], "labels"), _SERVICE_NAME) if is_ready else ""
+    conditions = (mapping(endpoint, "conditions") for endpoint in sequence(endpoint_slice, "endpoints"))
+    ready = {bool(endpoint_slice.get("ports")) and each.get("ready") is not False for each in conditions}
+    return string(mapping(endpoint_slice["metadata"], "labels"), _SERVICE_NAME), ready
 
 
 def _usable_nodes(reads: Reads) -> frozenset[str]:

@@ -150,9 +150,7 @@ class RingReader:
         policies = self.reads.by_namespace(NETWORK_POLICY, network_policies.namespaces(report.all_findings), dict)
         report = report.with_findings(lambda finding: network_policies.with_policy_names(finding, pods, policies))
         report = with_listening_ports(self.reads, report, pods)
-        exposed = redaction.exposures(
-            report.all_findings, pods, evidence.bound_services, scope.rings_with_pods_elsewhere
-        )
+        exposed = redaction.exposures(report.all_findings, pods, evidence.bound_services, scope)
         names = (use.key for each in exposed.values() for use in each.uses)
         secrets = self.reads.find(SECRET, names, redaction.SecretValues.read)
         return report.with_findings(lambda finding: with_names(redaction.redacted(finding, exposed, secrets), pods))

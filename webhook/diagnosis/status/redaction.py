@@ -8,15 +8,15 @@ password. If those values are not known, nothing is quoted.
 import re
 import tomllib
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from itertools import groupby
 from typing import Any, NamedTuple
 
 from webhook.common.findings.model import Finding, LogExcerpt
-from webhook.common.names.rings import Ring
 from webhook.common.text import escape_controls, join_names
+from webhook.diagnosis.status.report import Scope
 from webhook.diagnosis.status.safeguards import Safeguards
 from webhook.diagnosis.status.services import BindTarget
 from webhook.diagnosis.variables import read_values
@@ -25,7 +25,6 @@ from webhook.rings.core.pods import RingPod
 
 _HIDDEN = "[hidden]"
 _EXCERPTS = ("log", "health_check", "container_log", "kubernetes")
-_SERVICE_EXCERPTS = ("log", "health_check")
 
 _MIN_LENGTH = 3
 _MIN_LENGTH_WITHIN_WORDS = 6
@@ -107,15 +106,17 @@ class Exposure(NamedTuple):
     """What a pod may print."""
 
     uses: Sequence[Use]
-    lost_providers: Collection[str]
-    """The providers of its binds that have no pods, which alone would name their Secrets."""
+    unknown_export: str
+    """What it may print of providers whose pods were not found, which alone would name their Secrets."""
+    has_output_in_events: bool
+    """Whether Kubernetes may quote more than an injected startup probe, which prints nothing of the service."""
 
 
 def exposures(
     findings: Iterable[Finding],
     pods: Mapping[str, tuple[RingPod, Safeguards]],
     targets: Mapping[tuple[str, str], BindTarget | None],
-    partial_rings: Collection[Ring],
+    scope: Scope,
 ) -> dict[str, Exposure]:
     """Return what each quoted pod may print. The result and `pods` are keyed by the full names of pods."""
     rings = defaultdict(list)
@@ -125,19 +126,23 @@ def exposures(
     for quoted in {excerpt.pod for finding in findings for _, excerpt in _outputs(finding)}:
         pod, guards = pods[quoted]
         uses, lost, members = [Use(name, pod, guards) for name in guards.secrets], set(), rings[pod.ring]
+        is_partial = pod.ring is not None and scope.is_partial(pod.ring)
         for group in guards.bound_groups:
             providers = [(other, its_guards) for other, its_guards in members if other.service_group == group]
             uses += _configuration_of(providers)
-            if not providers and pod.ring not in partial_rings:
+            if not providers:
                 lost.add(group)
         for bind in pod.service_binds:
             if target := targets.get((bind.namespace, bind.service)):
                 service = target.service
                 providers = [m for m in members if service and service.may_lead_to(m[0].namespace, m[0].selectable)]
                 uses += _configuration_of(providers)
-                if not providers and (target.is_empty or not service):
+                is_unread = is_partial and bind.namespace != scope.namespace
+                if not providers and (is_unread or not service or (target.is_empty and not target.has_unready_pods)):
                     lost.add(bind.service)
-        found[quoted] = Exposure(uses, lost)
+        where = "in this namespace; try -A" if is_partial else "now"
+        unknown = f"a password of the provider {join_names(sorted(lost))}, which has no pods {where}" if lost else ""
+        found[quoted] = Exposure(uses, unknown, pod.has_been_ready or guards.has_own_probe)
     return found
 
 
@@ -150,11 +155,10 @@ def redacted(finding: Finding, by_pod: Mapping[str, Exposure], secrets: Secrets)
     """Return a finding that is safe to print. `by_pod` is from `exposures`."""
     changes: dict[str, Any] = {}
     for field, excerpt in _outputs(finding):
-        uses, lost_providers = by_pod[excerpt.pod]
-        lines = _safe_lines(excerpt.lines, uses, secrets)
-        if lost_providers and field in _SERVICE_EXCERPTS:
-            names = join_names(sorted(lost_providers))
-            lines = (f"(not shown, because it may have a password of the provider {names}, which has no pods)",)
+        exposure = by_pod[excerpt.pod]
+        lines = _safe_lines(excerpt.lines, exposure.uses, secrets)
+        if exposure.unknown_export and (field != "kubernetes" or exposure.has_output_in_events):
+            lines = (f"(not shown, because it may have {exposure.unknown_export})",)
         changes[field] = replace(excerpt, lines=lines)
     return replace(finding, **changes)
 

@@ -38,6 +38,8 @@ class BindTarget:
     """Whether it is known to have no ready endpoint."""
     is_idle: bool = False
     """Whether it is empty because an autoscaler has scaled its workload to zero."""
+    has_unready_pods: bool = False
+    """Whether it is empty although it selects pods."""
 
 
 @dataclass(frozen=True, slots=True)
