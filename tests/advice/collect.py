@@ -16,7 +16,7 @@ ROOT = Path(__file__).parents[2]
 
 _SOURCES = (
     "admission/*.py",
-    "cli/commands/new/command.py",
+    "cli/commands/new/*.py",
     "common/objects/owners.py",
     "controller/*/*.py",
     "controller/uninjected.py",

@@ -37,6 +37,8 @@ manifests:
     upgrade-note: A new single Redis, PostgreSQL, MariaDB, or Grafana gets a generated password.
   - difference: '* --storage=1Gi*: * env *: absent -> *'
     upgrade-note: A new single Redis, PostgreSQL, MariaDB, or Grafana gets a generated password.
+  - difference: 'new core/postgresql* --topology=leader*postgresql*-hooks-*'
+    upgrade-note: The next run of `new` for a PostgreSQL leader group starts a rollout to new hooks.
   - difference: 'new core/mariadb/*: absent -> *'
     upgrade-note: A new single Redis, PostgreSQL, MariaDB, or Grafana gets a generated password.
   - difference: 'new core/redis/* habitat.sh/leader-unhealthy-after: "25" -> absent'

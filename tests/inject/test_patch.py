@@ -5,18 +5,19 @@ import copy
 from hypothesis import given
 from hypothesis import strategies as st
 
-from webhook.inject.patch import apply, escape
+from webhook.inject.patch import apply, escape, injected_view
 
 
 @given(st.text())
 def test_escaped_tokens_name_the_same_member(name: str) -> None:
-    assert apply({}, [{"op": "add", "path": "/" + escape(name), "value": 1}]) == {name: 1}
+    operations = [{"op": "add", "path": "/" + escape(name), "value": 1}]
+    assert apply({}, operations) == injected_view({}, operations) == {name: 1}
 
 
-def test_apply_changes_neither_its_arguments_nor_a_value_that_has_two_paths() -> None:
+def test_view_changes_neither_its_arguments_nor_a_value_that_has_two_paths() -> None:
     shared = [1]
     pod = {"a": shared, "b": shared}
     operations = [{"op": "add", "path": path, "value": {}} for path in ("/a/-", "/c", "/c/d")]
     before = copy.deepcopy((pod, operations))
-    assert apply(pod, operations) == {"a": [1, {}], "b": [1], "c": {"d": {}}}
+    assert injected_view(pod, operations) == {"a": [1, {}], "b": [1], "c": {"d": {}}}
     assert (pod, operations) == before

@@ -15,6 +15,7 @@ from tests.support.pod_security import violations
 from tests.support.pods import Case, Pod, cases, fill_in_defaults
 from tests.support.preservation import losses
 from webhook.inject import Outcome, Reason, apply, inject, uninject
+from webhook.inject.patch import injected_view
 
 ALLOWED = [
     r"/metadata/annotations(/[^/]+)?",
@@ -109,10 +110,11 @@ def test_injection_loses_nothing_and_weakens_nothing(case: Case) -> None:
 
 
 @given(cases(ANY))
-def test_patch_has_allowed_paths_and_one_meaning_for_two_implementations(case: Case) -> None:
+def test_patch_has_allowed_paths_and_one_meaning_for_three_implementations(case: Case) -> None:
     before = copy.deepcopy(case.pod)
     outcome, after = result(case)
     assert JSONPatch(json.dumps(outcome.operations)).apply(copy.deepcopy(case.pod)) == after
+    assert injected_view(case.pod, outcome.operations) == after
     assert case.pod == before
     for operation in outcome.operations:
         assert operation.keys() == {"op", "path", "value"}

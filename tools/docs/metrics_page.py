@@ -12,7 +12,7 @@ import yaml
 from webhook.admission.server.metrics import ServeMetrics
 from webhook.common.runtime.metrics import PREFIX, Metric, MetricsRegistry
 from webhook.controller.certificates.metrics import CertificateMetrics
-from webhook.controller.follow.channels import FollowMetrics
+from webhook.controller.follow.metrics import FollowMetrics
 from webhook.controller.metrics import ControllerMetrics
 from webhook.controller.reporting import group_metrics
 from webhook.controller.uninjected import UninjectedMetrics

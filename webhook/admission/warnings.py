@@ -27,7 +27,7 @@ from webhook.inject.annotations.spec import Gateway, SupervisorSpec
 from webhook.inject.annotations.toml_syntax import check_inline
 from webhook.inject.decide import INJECTION_LABEL, has_habitat_annotations
 from webhook.inject.lifecycle import STOP_SECONDS
-from webhook.inject.patch import apply
+from webhook.inject.patch import injected_view
 from webhook.inject.reasons import Reason
 from webhook.inject.unread_labels import settings_in_labels
 from webhook.inject.workloads import KubeObject
@@ -85,7 +85,7 @@ class ReviewedWorkload:
     @cached_property
     def injected(self) -> Mapping[str, Any]:
         """A pod of the workload after its injection."""
-        return apply(self.workload.pod, self.outcome.operations)
+        return injected_view(self.workload.pod, self.outcome.operations)
 
     @property
     def injected_container(self) -> Mapping[str, Any]:

@@ -46,7 +46,7 @@ from webhook.inject.decide import decide, has_habitat_annotations
 from webhook.inject.defaults import drop_conflicting
 from webhook.inject.earlier import NO_EARLIER_CHOICES, EarlierChoices
 from webhook.inject.outcome import Outcome
-from webhook.inject.patch import Operation, Patch, Pod, apply
+from webhook.inject.patch import Operation, Patch, Pod, injected_view
 from webhook.inject.pod_fields import check_pod
 from webhook.inject.reasons import Reason
 from webhook.inject.record import COMMAND_LINE, InjectionRecord, checksums, command_line_sums
@@ -142,7 +142,7 @@ def _inject_again(pod: Pod, stored: InjectionRecord | None, context: InjectionCo
     outcome = _inject_bare_pod(bare_pod, context, choices)
     if outcome.record is None:
         return outcome
-    desired = apply(bare_pod, outcome.operations)
+    desired = injected_view(bare_pod, outcome.operations)
     collector = ProblemCollector([], [*outcome.warnings])
     if earlier:
         desired = Merge(earlier, outcome.record, collector, context.pod_exists).merge_pod(unwrapped, desired)

@@ -4,9 +4,6 @@ from collections.abc import Iterable
 from operator import itemgetter
 from typing import Any
 
-import jsonpatch
-import msgspec
-
 from webhook.inject.record import NULL_SUFFIX
 from webhook.inject.script_facts import ScriptFacts, key_of
 
@@ -114,12 +111,36 @@ def covers(existing: Any, desired: Any) -> bool:
     return bool(existing == desired)
 
 
+def injected_view(pod: Pod, operations: Iterable[Operation]) -> Pod:
+    """Return the pod after the engine's own operations, for reading. It shares all that they do not change.
+
+    This is for reviews, which `apply` would make two to four times as expensive, because it copies the whole pod.
+    """
+    root: dict[str, Pod] = {"": pod}
+    copies: dict[int, Any] = {}
+    for operation in operations:
+        parent: Any = root
+        key: Any = ""
+        for token in operation["path"].split("/")[1:]:
+            if id(child := parent[key]) not in copies:
+                child = parent[key] = child.copy()
+                copies[id(child)] = child
+            parent, key = child, token.replace("~1", "/").replace("~0", "~")
+            if isinstance(parent, list):
+                key = len(parent) if key == "-" else int(key)
+        if isinstance(parent, list) and operation["op"] == "add":
+            parent.insert(key, operation["value"])
+        else:
+            parent[key] = operation["value"]
+    return root[""]
+
+
 def apply(pod: Pod, operations: Iterable[Operation]) -> Pod:
     """Return a new pod with the operations applied by `jsonpatch`.
 
     Raises jsonpatch.JsonPatchException or jsonpointer.JsonPointerException if an operation does not apply.
     """
-    # `deepcopy`, which jsonpatch would call, is many times slower, and keeps a value shared between two containers.
-    copy, steps = msgspec.to_builtins((pod, list(operations)))
-    patched: Pod = jsonpatch.JsonPatch(steps).apply(copy, in_place=True)
+    import jsonpatch  # It is imported here, because `serve` does not need it.
+
+    patched: Pod = jsonpatch.JsonPatch(list(operations)).apply(pod)
     return patched

@@ -15,8 +15,9 @@ from webhook.common.findings.links import DOCS_URL
 from webhook.common.runtime.log import Log
 from webhook.common.runtime.metrics import MetricsRegistry
 from webhook.controller.follow import schedule
-from webhook.controller.follow.channels import ChannelCache, FollowMetrics
+from webhook.controller.follow.channels import ChannelCache
 from webhook.controller.follow.clients import ClientCache
+from webhook.controller.follow.metrics import FollowMetrics
 from webhook.controller.follow.planner import QueryFailure
 from webhook.controller.settings import ControllerSettings
 from webhook.packages.images.habitat.builder_client import BuilderError, NoReleaseError, ReleaseQuery

@@ -2,6 +2,7 @@
 
 from contextlib import closing
 from dataclasses import replace
+from time import monotonic
 from types import SimpleNamespace
 
 import pytest
@@ -75,7 +76,7 @@ def test_group_lacks_no_leader_before_its_first_container_starts_or_after_it_is_
 def replace_pods(harness, monkeypatch, times, **fields):
     """Replace the only pod by a new one at each of these times, and return the last one."""
     for seconds in times:
-        monkeypatch.setattr(feature, "time", SimpleNamespace(time=lambda now=NOW + seconds: now))
+        monkeypatch.setattr(feature, "time", SimpleNamespace(time=lambda now=NOW + seconds: now, monotonic=monotonic))
         pod = numbered_pod(seconds, **({"ready": False, "running_since": None, "created": NOW + seconds} | fields))
         harness.watch(pod)
         harness.rings.reporting.tick()

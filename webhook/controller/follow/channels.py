@@ -1,13 +1,11 @@
 """Cache the latest release in each Builder channel, and refresh the cache periodically."""
 
 import time
-from collections import Counter
 from collections.abc import Iterable, Mapping
-from typing import Literal
 
 from webhook.common.runtime.log import Log
-from webhook.common.runtime.metrics import MetricsRegistry
-from webhook.controller.follow.planner import ChannelResult, FollowState, QueryFailure
+from webhook.controller.follow.metrics import FollowMetrics
+from webhook.controller.follow.planner import ChannelResult, QueryFailure
 from webhook.controller.follow.schedule import QuerySchedule
 from webhook.packages.images.habitat.builder_client import (
     BuilderClient,
@@ -17,43 +15,6 @@ from webhook.packages.images.habitat.builder_client import (
     batch_key,
 )
 from webhook.packages.images.habitat.release import Release
-
-_WriteResult = Literal["started", "undone", "noted", "conflict", "error"]
-_WRITE_RESULTS: dict[_WriteResult, str] = {
-    "started": "The image was changed to the release in the channel.",
-    "undone": "The image was changed back, because the rollout failed or the release was demoted during it.",
-    "noted": "Only the state was written.",
-    "conflict": "The workload was changed or deleted in the meantime. The controller retries.",
-    "error": "The API server refused the write or did not respond.",
-}
-
-
-class FollowMetrics:
-    def __init__(self, registry: MetricsRegistry) -> None:
-        workloads = registry.gauge(
-            "following_workloads",
-            "Workloads with the annotation habitat.sh/follow, by state. 0 unless this controller is active.",
-            state={state.code: state.meaning for state in FollowState},
-        )
-        self._workloads = {state: workloads.labels(state.code) for state in FollowState}
-        writes = registry.counter(
-            "workload_writes", "Writes to workloads that follow a channel, by result.", result=_WRITE_RESULTS
-        )
-        self.writes = {result: writes.labels(result) for result in _WRITE_RESULTS}
-        self.requests = registry.counter("builder_requests", "Requests to Builder.")
-        self.failed_queries = registry.gauge(
-            "builder_unanswered", "Packages for which the last request to Builder failed."
-        )
-
-    def set_workload_states(self, states: Counter[FollowState]) -> None:
-        for state, gauge in self._workloads.items():
-            gauge.set(states[state])
-
-    def reset(self) -> None:
-        """Reset the gauges, because another controller is active."""
-        self.set_workload_states(Counter())
-        self.failed_queries.set(0)
-
 
 _MAX_REFRESH_SECONDS = 5.0
 """One call of `refresh` returns after this time, so that its results are used and other queries get their turn."""

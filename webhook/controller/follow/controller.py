@@ -18,9 +18,10 @@ from webhook.common.kube.scope import ScopedInformer, collection_paths
 from webhook.common.objects.rollout import KINDS, Rollout, RolloutStage
 from webhook.common.runtime.log import format_stack
 from webhook.common.runtime.loop import Loop
-from webhook.controller.follow.channels import ChannelCache, FollowMetrics
+from webhook.controller.follow.channels import ChannelCache
 from webhook.controller.follow.clients import ClientCache
 from webhook.controller.follow.images import ImageCache, image_builder_client
+from webhook.controller.follow.metrics import FollowMetrics
 from webhook.controller.follow.planner import (
     Decision,
     Failure,
