@@ -172,7 +172,7 @@ def _verdicts(scenario: Scenario, samples: Samples, names: Sequence[str]) -> lis
             summarize([sample.p99 for sample in server_rounds]).median for server_rounds in (ours, theirs)
         )
         verdicts.append(at_most(f"CPU per review, {label}", cpu, targets.CPU_TIMES_OTHER, f"× {name}"))
-        verdicts.append(at_most(f"p99, {label}", our_p99, their_p99, " ms p99", name))
+        verdicts.append(at_most(f"p99, {label}", our_p99, their_p99 / 2, " ms p99", f"half of {name}"))
     for name in (name for name in names if name.startswith(EARLIER)):
         cpu = ratios([sample.cpu for sample in ours], [sample.cpu for sample in samples[scenario, name]]).median
         verdicts.append(at_most(f"CPU per review, {label}", cpu, targets.CPU_TIMES_EARLIER, f"× {name}"))

@@ -8,7 +8,7 @@ from tests.stored import load
 from webhook.rings.binds.problems import BindProblem
 from webhook.rings.core import service
 from webhook.rings.leaders import record
-from webhook.rings.leaders.effects.labels import Claim, read_claims
+from webhook.rings.leaders.effects.labels import LabelClaim, parse_label_claims
 from webhook.rings.leaders.record import Copy, Origin, Record
 from webhook.rings.reporting import health_json, service_state, unready
 from webhook.rings.reporting.health import AgeCause, NameSample, RingHealth, UnknownKey
@@ -16,7 +16,7 @@ from webhook.rings.reporting.service_state import CrashingPods, GroupSummary
 
 READERS = {
     service.KEY_REVISION: str,
-    service.LEADER_CLAIMS: read_claims,
+    service.LEADER_CLAIMS: parse_label_claims,
     service.LEADER_RECORDS: record.from_text,
     service.RING_STATE: health_json.from_text,
     service.SERVICE_STATE: service_state.from_text,
@@ -38,7 +38,7 @@ LEADER = replace(LEADER, started_at=1000, crashed_at=1100, since=1200)
 EXPECTED = {
     "d3daaa0": {
         "ring-key-revision": "default.shop-20261220120000",
-        "leader-claims": {"web.default": Claim("shop", "web-0", "uid-0", "7")},
+        "leader-claims": {"web.default": LabelClaim("shop", "web-0", "uid-0", "7")},
         "ring-state": RingHealth(
             members=3,
             leaders={"web.default": "web-0", "db.default": ""},

@@ -26,15 +26,15 @@ from webhook.rings.core.pods import DELETION_COST, LEADER_MANAGER, RingPod
 from webhook.rings.leaders.effects.labels import (
     LEADER_COST,
     LEADS,
-    Claim,
     LabelChange,
+    LabelClaim,
     ReadClaims,
     Step,
     WriteClaim,
     claims_text,
     label_steps,
     labels_to_remove,
-    read_claims,
+    parse_label_claims,
     waits_for_older_pods,
 )
 from webhook.rings.leaders.record import Copy
@@ -260,11 +260,16 @@ def test_label_is_removed_if_gossip_is_off() -> None:
 
 def test_claims_are_forgotten_with_their_pods_and_never_reach_other_namespaces(harness: Harness) -> None:
     """Anyone who may change Services could otherwise take the label from the leaders of others."""
-    old = {"gone.default": Claim("shop", "gone-1", "u8", "1"), "late.default": Claim("shop", "late-1", "u9", "1")}
-    harness.api.add_service(RING, {service.LEADER_CLAIMS: claims_text(old | {GROUP: Claim("bank", "db-1", "u7", "1")})})
+    old = {
+        "gone.default": LabelClaim("shop", "gone-1", "u8", "1"),
+        "late.default": LabelClaim("shop", "late-1", "u9", "1"),
+    }
+    harness.api.add_service(
+        RING, {service.LEADER_CLAIMS: claims_text(old | {GROUP: LabelClaim("bank", "db-1", "u7", "1")})}
+    )
     harness.api.refusals["gone-1"] = ApiError(404, "NotFound", "")
     report(harness, ONE, TWO, leader=ONE)
-    assert read_claims(harness.api.annotation(RING, service.LEADER_CLAIMS)).keys() == {GROUP, "late.default"}
+    assert parse_label_claims(harness.api.annotation(RING, service.LEADER_CLAIMS)).keys() == {GROUP, "late.default"}
     assert label_writes(harness) == [("late-1", ""), ("web-1", LEADS)], "a late write may have labeled it"
 
 
@@ -318,7 +323,7 @@ ELSEWHERE = '{"web.default": {"namespace": "shop", "name": "../../other/pods/db"
     "text", ["", "no JSON", "[]", '{"web.default": 7}', '{"web.default": {"uid": "u"}}', ELSEWHERE]
 )
 def test_claims_that_the_controller_has_not_written_are_ignored(text: str) -> None:
-    assert read_claims(text) == {}
+    assert parse_label_claims(text) == {}
 
 
 @dataclass
@@ -327,7 +332,7 @@ class Server:
 
     labels: dict[str, str] = field(default_factory=lambda: {"web-1": "", "web-2": ""})
     versions: dict[str, int] = field(default_factory=lambda: {"web-1": 1, "web-2": 1})
-    claims: dict[Ring | None, list[Claim]] = field(default_factory=lambda: defaultdict(list))
+    claims: dict[Ring | None, list[LabelClaim]] = field(default_factory=lambda: defaultdict(list))
 
     def apply(self, ring: Ring | None, step: Step, read_at: list[int]) -> Any:
         claims = self.claims[ring]

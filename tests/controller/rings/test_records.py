@@ -9,7 +9,7 @@ from tests.controller.rings.harness import Harness
 from tests.rings.leaders.groups import state
 from webhook.common.findings.ring_codes import RingCode
 from webhook.common.kube.errors import ApiError
-from webhook.controller.leaders.feature import read_claim
+from webhook.controller.leaders.staleness import read_claim
 from webhook.rings.core import service
 from webhook.rings.leaders import record
 from webhook.rings.leaders.state import Leadership, Notice

@@ -13,7 +13,7 @@ from testbed.supervisor.running.clock import Clock
 from webhook.common.kube.client import ApiError
 from webhook.common.names.rings import Ring, shared_rings
 from webhook.common.runtime.log import Log
-from webhook.controller.leaders.feature import match_api_server
+from webhook.controller.leaders.staleness import match_api_server
 from webhook.rings.core.pod_parser import ring_pod
 
 

@@ -101,7 +101,7 @@ class Reviewer:
             return self._watchdog.run(lambda: engine(request, self._build_context(request, environ)))
         except NamespaceError as error:
             raise RequestError(ErrorKind.NAMESPACE, str(error), **_log_fields(request)) from None
-        except Exception as error:  # noqa: BLE001 - any other exception is a bug, and the log must name the review
+        except Exception as error:  # noqa: BLE001 - a bug, or a missing policy; the log must name the review
             message = f"habitat-webhook failed to review request {request.uid}; search its log for this uid"
             raise RequestError(
                 ErrorKind.INTERNAL, message, **_log_fields(request), exception=format_stack(error)

@@ -1,36 +1,20 @@
 """Connect the leaders to the rounds and to the reconciler, or remove their labels if no rounds run."""
 
-import time
-from collections.abc import Collection, Sequence
-from datetime import datetime
 from functools import partial
 
-from webhook.common.kube.client import ApiError, Client
-from webhook.common.kube.paths import path_to
-from webhook.common.kube.scope import collection_paths
-from webhook.common.names.keys import PREFIX
-from webhook.common.names.rings import Ring, is_shared, may_join
-from webhook.common.objects.raw import mapping
-from webhook.common.runtime.log import Log
-from webhook.controller.core.context import RingContext
+from webhook.common.names.rings import Ring, is_shared
 from webhook.controller.core.controller import RingController
 from webhook.controller.core.feature import Feature
-from webhook.controller.core.reconciliation import Reconciliation
 from webhook.controller.leaders import labels, records
-from webhook.controller.leaders.records import RecordReconciler
+from webhook.controller.leaders.restores import RestoreDetector
+from webhook.controller.leaders.staleness import match_api_server, read_claim
 from webhook.controller.metrics import ControllerMetrics
 from webhook.controller.rounds.feature import Rounds
-from webhook.rings.core.pod_parser import ring_pod
-from webhook.rings.core.pods import RESTORE_LABEL, SELECTOR, RingPod, leader_groups
-from webhook.rings.leaders import timings
-from webhook.rings.leaders.data import restores
-from webhook.rings.leaders.data.restores import Claim
+from webhook.rings.core.pods import RingPod, leader_groups
 from webhook.rings.leaders.evidence.status import can_lead
 from webhook.rings.leaders.record import Phase, from_text
 from webhook.rings.leaders.tracker import Cluster
 from webhook.rings.rounds.result import RoundResult
-
-_MAX_CLAIMS_PER_GROUP = 16
 
 
 class Leaders(Feature):
@@ -39,7 +23,7 @@ class Leaders(Feature):
         self._core, self._index, shared = core, context.index, context.settings.shared()
         self.records = records.RecordReconciler(context, services)
         self.labels = labels.LabelReconciler(services, core.reconciler.writer, metrics, rounds.request)
-        self._restores = _RestoreDetector(context, self.records)
+        self._restores = RestoreDetector(context, self.records)
         rounds.listeners.append(self._on_round)
         rounds.loop.read_records = self.records.stored
         rounds.loop.cluster = Cluster(
@@ -92,93 +76,3 @@ class LeadersOff(Feature):
 
     def is_changing_a_leader(self) -> bool:
         return False
-
-
-class _RestoreDetector:
-    """Recognizes the rings that are being restored. Only one worker has a ring at a time."""
-
-    def __init__(self, context: RingContext, records: RecordReconciler) -> None:
-        self.context, self.records = context, records
-        self._verdicts: dict[str, tuple[float, bool]] = {}  # When a pod's claim was read, and whether it is restored.
-
-    def forget(self, uid: str) -> None:
-        self._verdicts.pop(uid, None)
-
-    def isolate(self, run: Reconciliation) -> None:
-        """Keep the pods of the groups whose claims come from a backup without peers."""
-        restored = (group for group in leader_groups(run.active).values() if self._is_restored(run.ring, group))
-        run.isolated = frozenset(pod.uid for group in restored for pod in group)
-        if run.isolated:
-            run.requeue_delays.append(timings.CLAIM_CACHE)
-
-    def _is_restored(self, ring: Ring, group: Sequence[RingPod]) -> bool:
-        if all(pod.peers for pod in group) or not restores.claims_to_read(group):
-            return False
-        return any(self._has_restored_claim(ring, pod) for pod in group[:_MAX_CLAIMS_PER_GROUP])
-
-    def _has_restored_claim(self, ring: Ring, pod: RingPod) -> bool:
-        """Read the claim of a pod once, and again while it is restored, because a person can remove that label."""
-        known = self._verdicts.get(pod.uid)
-        if known and (not known[1] or time.monotonic() - known[0] < timings.CLAIM_CACHE):
-            return known[1]
-        for key in restores.claims_to_read([pod]):
-            claim = read_claim(self.context.client, self.context.log, *key)
-            if claim.created:
-                is_restored = claim.is_restored and claim.is_restored_after(self._last_served(ring, pod))
-                known = self._verdicts[pod.uid] = time.monotonic(), is_restored
-        return bool(known and known[1])
-
-    def _last_served(self, ring: Ring, pod: RingPod) -> float:
-        """Consult the records of other rings, too, because an edit may have moved the pod."""
-        _, others = self.records.related([pod])
-        return restores.last_served([pod], (*from_text(self.records.stored(ring)).values(), *others.values()))
-
-
-# Confirm with the API server that the cached pods of a group are current, and that its claims still exist.
-#
-# A watch can be stale for a minute without an error, while the Lease is still renewed. A leader must never be appointed
-# from a stale list of pods.
-
-
-def match_api_server(
-    client: Client, log: Log, shared: Collection[str], pods: Sequence[RingPod], watched: Collection[str] = ()
-) -> bool:
-    """Return whether the API server lists exactly these pods for their service group in their ring."""
-    ring, group = pods[0].ring, pods[0].service_group
-    if ring is None:
-        return False
-    service, _, name = group.partition(".")
-    labels = f"{SELECTOR}={service},{PREFIX}group={name}"
-    own = {pod.namespace for pod in pods}
-    namespaces = [name for name in watched if may_join(shared, ring, name)] if is_shared(shared, ring) else own
-    listed: list[RingPod] = []
-    for namespace, path in collection_paths("/api/v1", "pods", namespaces).items():
-        try:
-            listed += [ring_pod(raw) for page, _ in client.list(path, labels=labels) for raw in page]
-        except ApiError as error:
-            if error.status == 403 and namespace and namespace not in own:
-                continue  # A listed namespace that was deleted must not stop the failovers of the others.
-            log("warning", "no leader appointed, because the API server does not answer", group=group, error=str(error))
-            return False
-    admitted = [pod for pod in listed if pod.injected and pod.ring == ring and may_join(shared, ring, pod.namespace)]
-    members = leader_groups(admitted).get(group, ())
-    return {pod.uid: pod.lifecycle_state for pod in members} == {pod.uid: pod.lifecycle_state for pod in pods}
-
-
-def read_claim(client: Client, log: Log, namespace: str, name: str) -> Claim:
-    """Return when a PersistentVolumeClaim was created, and whether it was restored.
-
-    A deleted claim stays Terminating while a pod on a dead node still uses it.
-    """
-    try:
-        claim = client.get(path_to("/api/v1/namespaces", namespace, "persistentvolumeclaims", name))
-    except ApiError as error:
-        if error.not_found:
-            return Claim(created=None)
-        log("warning", "claim not read, so it counts as present", claim=f"{namespace}/{name}", error=str(error))
-        return Claim()
-    metadata = claim["metadata"]
-    if metadata.get("deletionTimestamp"):
-        return Claim(created=None)
-    created = datetime.fromisoformat(metadata["creationTimestamp"]).timestamp()
-    return Claim(created, is_restored=RESTORE_LABEL in mapping(metadata, "labels"))

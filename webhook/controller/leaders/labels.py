@@ -19,9 +19,9 @@ from webhook.rings.core import service
 from webhook.rings.core.pod_parser import ring_pod
 from webhook.rings.core.pods import LEADER_MANAGER, LEADS, RingPod, leader_groups, short_name
 from webhook.rings.leaders.effects.labels import (
-    Claim,
     FollowerChange,
     LabelChange,
+    LabelClaim,
     ReadClaims,
     Step,
     SwitchoverResponse,
@@ -30,7 +30,7 @@ from webhook.rings.leaders.effects.labels import (
     follower_changes,
     label_steps,
     labels_to_remove,
-    read_claims,
+    parse_label_claims,
     switchover_responses,
     unlabeled_leader,
     waits_for_older_pods,
@@ -211,7 +211,7 @@ class LabelReconciler:
     def _run_steps(self, ring: Ring, steps: Generator[Step, Any, bool]) -> bool:
         """Execute the steps of `label_steps`, and return their result. Raise ApiError or NotLeadingError."""
         ring_service: dict[str, Any] = {}
-        claims: dict[str, Claim] = {}
+        claims: dict[str, LabelClaim] = {}
         result: Any = None
         while True:
             try:
@@ -221,7 +221,7 @@ class LabelReconciler:
             if isinstance(step, ReadClaims):
                 ring_service = self.services.read(ring) or {}
                 ours = bool(ring_service) and service.is_ours(ring_service)
-                stored = read_claims(service.annotation(ring_service, service.LEADER_CLAIMS)) if ours else {}
+                stored = parse_label_claims(service.annotation(ring_service, service.LEADER_CLAIMS)) if ours else {}
                 # Anyone who may change the Service could name a pod of another namespace.
                 claims = {group: claim for group, claim in stored.items() if self.index.admits(ring, claim.namespace)}
                 result = claims if ours else None

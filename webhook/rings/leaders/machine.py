@@ -28,7 +28,7 @@ from webhook.rings.messages import SETTLE_SECONDS, Message, MessageKind
 def decide(group: Group, before: GroupState, handover_delay: float = timings.HANDOVER_DELAY) -> Decision:
     """Return the next state of a group, the messages to send, who may have the label, and the reason."""
     if obstacle := restores.obstacle(group, before.record):
-        decision = phases.hold(group, phases.held(group, before, obstacle))
+        decision = phases.hold(group, phases.with_obstacle(group, before, obstacle))
     elif before.record.awaits_backup and group.forced is None:
         return decide(group, GroupState(), handover_delay)
     elif group.members_elect:
@@ -64,7 +64,7 @@ def _control(group: Group, state: GroupState, handover_delay: float) -> Decision
 def _next_phase(group: Group, state: GroupState, handover_delay: float) -> GroupState:
     """Return the state in its next phase, with the leader that the group has in it."""
     if group.forced is None and rules.has_data_in_old_pods(group):
-        return phases.held(group, state, Obstacle.DATA_ELSEWHERE)
+        return phases.with_obstacle(group, state, Obstacle.DATA_ELSEWHERE)
     if state.record is NO_RECORD:
         return state
     if state.failure is None:
@@ -73,21 +73,21 @@ def _next_phase(group: Group, state: GroupState, handover_delay: float) -> Group
     if group.follows_outsider(state.record.leader) and group.forced is None:
         return state.in_phase(Phase.STARTING)
     state, obstacle = failover.replace_leader(group, state, state.failure)
-    return phases.held(group, state, obstacle) if obstacle else _leading(group, state)
+    return phases.with_obstacle(group, state, obstacle) if obstacle else _leading(group, state)
 
 
 def _leading(group: Group, state: GroupState) -> GroupState:
     """Return the state in the phase Leading, unless its leader cannot finish the election now."""
     leader = group.running_leader(state.record)
     if leader.pod.terminating_or_finished:  # The members would start an election as soon as it departs.
-        return phases.held(group, state, Obstacle.LEADER_TERMINATING)
+        return phases.with_obstacle(group, state, Obstacle.LEADER_TERMINATING)
     # Without a quorum, it would reopen the election. Rule 3 also applies to a leader that resumes after a hold.
     may_lead = leader.has_quorum and (leader.claims_to_lead or rules.has_majority(group, state.record, leader))
     if leader.report and not may_lead:
-        return phases.held(group, state, Obstacle.NO_MAJORITY)
+        return phases.with_obstacle(group, state, Obstacle.NO_MAJORITY)
     state = roles.with_repair(group, state, leader)
     if roles.is_repairing(group, state):
-        return phases.held(group, state, Obstacle.WRONG_ROLE)
+        return phases.with_obstacle(group, state, Obstacle.WRONG_ROLE)
     return replace(state, held_since=None, comparison=None).in_phase(Phase.LEADING)
 
 
@@ -109,7 +109,7 @@ def _missing_prerequisite(group: Group, state: GroupState, proposed: GroupState)
 def _without_change(group: Group, state: GroupState) -> GroupState:
     """Return the state in which the group stays while it may not change its leader."""
     if state.failure:
-        return phases.held(group, state, Obstacle.PODS_UNCONFIRMED)
+        return phases.with_obstacle(group, state, Obstacle.PODS_UNCONFIRMED)
     return state if state.handover else _leading(group, state)
 
 

@@ -43,7 +43,7 @@ class Cluster:
     """This returns when the Service with the records of a ring was created, or 0 if there is none."""
     log: Callable[..., None] = _no_log
     store_record: Callable[[Ring, str, Record], bool] = lambda _ring, _group, _record: True
-    """This writes the record of a group at once, and returns False if that is worth another attempt."""
+    """This writes the record of a group at once. It returns False to try again, and True even after a refusal."""
     related: Callable[[Sequence[RingPod]], tuple[Sequence[RingPod], edits.Records]] = lambda _: ((), {})
     """This returns the other pods of the same workloads, and the records of the groups that may have their data."""
     is_shared: Callable[[Ring], bool] = lambda _: False

@@ -7,7 +7,7 @@ from testbed.rings.installation import Installation
 from testbed.rings.observing import admin_request
 from webhook.common.kube.client import Client
 from webhook.common.runtime.log import Log
-from webhook.controller.leaders.feature import read_claim
+from webhook.controller.leaders.staleness import read_claim
 
 
 def test_claim_has_the_time_of_its_creation_and_a_missing_one_has_none(rings: Installation, namespace: str) -> None:

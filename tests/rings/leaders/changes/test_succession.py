@@ -9,7 +9,7 @@ from testbed.rings.model.pods import NOW
 from tests.rings.leaders.groups import group, member, names, on_claim, state, view
 from webhook.rings.core.pods import Owner
 from webhook.rings.gossip.reported import Process
-from webhook.rings.leaders.changes.failover import after_failure
+from webhook.rings.leaders.changes.failover import choose_successor
 from webhook.rings.leaders.changes.succession import RunningLeader, plan_handover
 from webhook.rings.leaders.changes.updates import updated
 from webhook.rings.leaders.data.order import best_successor
@@ -101,7 +101,7 @@ def test_member_whose_service_has_crashed_comes_last() -> None:
 def test_leadership_of_a_stateless_group_does_not_move_in_circles_when_each_leader_crashes() -> None:
     members = a_member(1, crashed_at=NOW, stateless=True), a_member(2, stateless=True)
     for replaced, expected in (((), "id2"), (("id2",), "id1")):
-        chosen = after_failure(
+        chosen = choose_successor(
             group(*members), state_of(*members, replaced=replaced), members, ChangeReason.SERVICE_CRASHED
         )
         assert chosen.member_id == expected

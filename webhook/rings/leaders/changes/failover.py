@@ -97,7 +97,7 @@ def replace_leader(group: Group, state: GroupState, failure: Failure) -> tuple[G
         return state, Obstacle.COMPARING
 
     complete = [member for member in with_majority if rules.has_every_acknowledged_write(group, state.record, member)]
-    successor = after_failure(group, state, complete, failure.reason)
+    successor = choose_successor(group, state, complete, failure.reason)
     if successor is None:
         return state, Obstacle.LAST_WRITE_UNKNOWN
     return _with_successor(group, state, successor, failure.reason), Obstacle.NONE
@@ -130,7 +130,7 @@ def _candidates_with_majority(
     """Return the members beside which no other can lead (rule 3), or none while a better one is about to join them."""
     former = group.running(state.record.leader)
     allowed = [m for m in with_data if m is former or rules.rules_out_another_majority(group, state.record, m)]
-    best = after_failure(group, state, allowed, reason)
+    best = choose_successor(group, state, allowed, reason)
     if best is None or _better_copy_is_joining(group, state, best, [m for m in with_data if m not in allowed]):
         return []
     return allowed
@@ -143,7 +143,7 @@ def _with_successor(group: Group, state: GroupState, successor: Member, reason: 
     return appointment.with_leader(group, state, successor, reason)
 
 
-def after_failure(group: Group, state: GroupState, allowed: Sequence[Member], reason: ChangeReason) -> Member | None:
+def choose_successor(group: Group, state: GroupState, allowed: Sequence[Member], reason: ChangeReason) -> Member | None:
     """Return the member that leads after a failure. After a crash, that is the same one if no other is better."""
     former = group.running(state.record.leader)
     others = [member for member in allowed if member is not former]

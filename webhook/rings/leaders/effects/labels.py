@@ -1,11 +1,11 @@
 """Set the label habitat.sh/leader on one pod of a group, and never on two. Plan the followers' labels, too.
 
 A write can depend on the version of the object that it changes, but not on other objects. So a controller that has lost
-its leadership could still label a second pod by a late write. To prevent this, an annotation of the ring's Service
+its Lease could still label a second pod by a late write. To prevent this, an annotation of the ring's Service
 names the pod of each group that may have the label. This is the group's *claim*. A pod is labeled in four steps:
 
 1. Read the claims.
-2. Change the pod that has the claim. This removes its label, and makes late writes to this pod fail.
+2. Set the label of the pod that has the claim to "false". This also makes late writes to this pod fail.
 3. Write the new claim, unless the Service has changed since step 1.
 4. Label the pod, unless it has changed since before step 1.
 
@@ -39,7 +39,7 @@ FOLLOWS = "true"
 
 
 @dataclass(frozen=True, slots=True)
-class Claim:
+class LabelClaim:
     """The pod that may have the label. The names of the fields are the keys of the stored JSON."""
 
     namespace: str
@@ -59,7 +59,7 @@ class WriteClaim:
     """Store a claim, unless the Service has changed since `ReadClaims`. The result is whether it was stored."""
 
     group: str
-    claim: Claim
+    claim: LabelClaim
     obsolete_groups: frozenset[str] = frozenset()
     """The groups whose claims are removed."""
 
@@ -161,8 +161,8 @@ def label_steps(
         claim = claims[group]
         if not (yield LabelChange(claim.namespace, claim.name, claim.uid, "")):
             obsolete_groups.add(group)
-    holder: Claim | None = claims.get(pod.service_group)
-    to_invalidate: list[Claim | RingPod] = [other for other in separate if not other.terminating_or_finished]
+    holder: LabelClaim | None = claims.get(pod.service_group)
+    to_invalidate: list[LabelClaim | RingPod] = [other for other in separate if not other.terminating_or_finished]
     if holder is not None and holder.uid != pod.uid:
         to_invalidate.append(holder)
     for previous in to_invalidate:
@@ -171,7 +171,7 @@ def label_steps(
         )  # This has no effect on a pod that is gone.
     if not (
         yield WriteClaim(
-            pod.service_group, Claim(pod.namespace, pod.name, pod.uid, claim_number), frozenset(obsolete_groups)
+            pod.service_group, LabelClaim(pod.namespace, pod.name, pod.uid, claim_number), frozenset(obsolete_groups)
         )
     ):
         return False
@@ -182,7 +182,7 @@ def label_steps(
     return labeled
 
 
-def read_claims(text: str) -> dict[str, Claim]:
+def parse_label_claims(text: str) -> dict[str, LabelClaim]:
     """Parse the annotation, and omit anything that the controller would not write. Anyone may change a Service."""
     try:
         stored = orjson.loads(text)
@@ -190,11 +190,11 @@ def read_claims(text: str) -> dict[str, Claim]:
         return {}
     if not isinstance(stored, dict):
         return {}
-    values = {group: [str(mapping(stored, group).get(key) or "") for key in Claim.__slots__] for group in stored}
-    return {group: Claim(*parts) for group, parts in values.items() if all(parts) and "/" not in "".join(parts)}
+    values = {group: [str(mapping(stored, group).get(key) or "") for key in LabelClaim.__slots__] for group in stored}
+    return {group: LabelClaim(*parts) for group, parts in values.items() if all(parts) and "/" not in "".join(parts)}
 
 
-def claims_text(claims: Mapping[str, Claim]) -> str:
+def claims_text(claims: Mapping[str, LabelClaim]) -> str:
     """Return the annotation's value."""
     return orjson.dumps(claims, option=orjson.OPT_SORT_KEYS).decode()
 

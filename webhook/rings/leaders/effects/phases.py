@@ -193,7 +193,7 @@ HOLDS = {
 }
 
 
-def held(group: Group, state: GroupState, obstacle: Obstacle) -> GroupState:
+def with_obstacle(group: Group, state: GroupState, obstacle: Obstacle) -> GroupState:
     """Return the state in the phase Held, or in the phase Waiting if the obstacle lasts."""
     row = HOLDS[obstacle]
     comparison = state.comparison if row.keeps_comparison else None
