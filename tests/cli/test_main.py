@@ -215,6 +215,14 @@ def test_text_and_data_are_utf8_in_any_locale():
     assert ("warns: …: …" in text, "warns: …: …" in data) == (True, True)
 
 
+def test_diff_names_a_file_whose_name_is_not_utf8(tmp_path: Path) -> None:
+    (tmp_path / "caf\udce9.yaml").write_text(DEPLOYMENT)
+    result = execute(
+        "sh", "-c", f"habitat-webhook inject --diff {tmp_path} >{tmp_path}/diff 2>/dev/null", PYTHONIOENCODING="utf-8"
+    )
+    assert (result.returncode, b"caf\xe9.yaml" in (tmp_path / "diff").read_bytes()) == (0, True)
+
+
 def test_version_works_if_git_refuses_the_checkout_in_any_encoding(tmp_path: Path) -> None:
     (tmp_path / "git").write_text("#!/bin/sh\nprintf 'dubious ownership in jos\\351' >&2\nexit 128\n")
     (tmp_path / "git").chmod(0o755)

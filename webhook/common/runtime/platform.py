@@ -29,9 +29,9 @@ def refuse_windows(command: str) -> None:
 
 def use_unix_output() -> None:
     """Print UTF-8 and line feeds, as kubectl does. Python would use the locale, or a code page and CRLF on Windows."""
-    for stream in (sys.stdout, sys.stderr):
+    for stream, errors in (sys.stdout, "surrogateescape"), (sys.stderr, "backslashreplace"):
         if isinstance(stream, io.TextIOWrapper):
-            stream.reconfigure(encoding="utf-8", errors=stream.errors, newline="\n")
+            stream.reconfigure(encoding="utf-8", errors=errors, newline="\n")
 
 
 def is_closed_pipe(error: OSError) -> bool:

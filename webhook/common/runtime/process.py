@@ -65,4 +65,4 @@ def share_metrics() -> None:
     """
     folder = os.environ["PROMETHEUS_MULTIPROC_DIR"] = tempfile.mkdtemp(prefix="habitat-metrics-", dir=memory_folder())
     owner = os.getpid()  # The forked workers run this handler, too.
-    atexit.register(lambda: os.getpid() == owner and shutil.rmtree(folder))
+    atexit.register(lambda: os.getpid() == owner and shutil.rmtree(folder, ignore_errors=True))
