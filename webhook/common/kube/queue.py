@@ -119,8 +119,7 @@ class WorkQueue[K: Hashable]:
                 self._processing.remove(key)
                 self._ready.end(key)
                 self._put_if_waiting(key)
-                if self._ready:  # The key's tenant may have been at its limit.
-                    self._condition.notify()
+                self._condition.notify()  # The key's tenant may have been at its limit.
 
     def retry(self, key: K) -> float:
         """Queue a failed key with backoff, and return the delay. `done` is still required."""
@@ -173,9 +172,6 @@ class _Turns[K: Hashable]:
 
     def __len__(self) -> int:
         return sum(map(len, self._lines.values()))
-
-    def __bool__(self) -> bool:
-        return any(self._lines.values())
 
     def put(self, key: K, *, is_urgent: bool) -> None:
         """Add a key, or make a waiting one urgent.
