@@ -28,7 +28,6 @@ GUARDED = (
     "webhook/common/kube/tls.py",
     "webhook/common/runtime/files.py",
     "webhook/common/runtime/platform.py",
-    "webhook/packages/images/parallel.py",
 )
 """What checks for a feature before it uses it."""
 
