@@ -7,8 +7,8 @@ import sys
 from pathlib import Path
 
 from webhook.cli.main import main
-from webhook.common.kube import service_account as serviceaccount
+from webhook.common.kube import config
 
 if __name__ == "__main__":
-    serviceaccount.DIRECTORY = Path(sys.argv.pop(1))
+    config.SERVICE_ACCOUNT_FOLDER = Path(sys.argv.pop(1))
     main()

@@ -14,10 +14,10 @@ from pathlib import Path
 import click
 
 from tools.docs import injected_pod, metrics_page, plans_table, pythons
-from webhook.admission.policy.schema import schema
+from webhook.cli.commands.annotations import as_markdown
 from webhook.cli.commands.policy import reference
+from webhook.cli.commands.policy.reference import schema
 from webhook.cli.main import cli
-from webhook.cli.output.annotations import as_markdown
 from webhook.cli.output.formats import markdown_cell, markdown_table
 from webhook.common.findings.apply_warnings import ApplyWarning
 from webhook.common.findings.catalog import same_condition

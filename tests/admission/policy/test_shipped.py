@@ -15,8 +15,8 @@ from tests.admission.policy.test_reader import BY_SCHEMA
 from webhook.admission.policy.cases import SUITE
 from webhook.admission.policy.grammar import DOCUMENT
 from webhook.admission.policy.policy import Policy
-from webhook.admission.policy.schema import schema
 from webhook.admission.policy.shapes import FileProblemCollector, Key, ListOf, Object
+from webhook.cli.commands.policy.reference import schema
 from webhook.common.manifests.nodes import read_stream
 
 POLICIES = DEPLOY / "examples" / "policies"

@@ -3,10 +3,12 @@
 import mmap
 import os
 import re
+import shutil
 import signal
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -79,3 +81,8 @@ def test_memory_and_cpu_time_are_those_of_all_workers(tmp_path: Path) -> None:
         wait_for("three workers", lambda: server.workers()[2:])
         wait_for("their memory", lambda: usage("resident_memory_bytes") == pytest.approx(resident_bytes(), rel=0.1))
         assert usage("cpu_seconds_total") > 0
+
+
+def test_metrics_are_not_kept_in_a_full_memory_folder(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(free=4096))
+    assert process.memory_folder() is None

@@ -1,16 +1,16 @@
 """Read the text of a policy, and report every problem with its line and column."""
 
 import sys
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import nullcontext
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from webhook.admission.policy.configmap import find_embedded_policy, is_config_map
 from webhook.admission.policy.document import PolicyDocument
 from webhook.admission.policy.grammar import DOCUMENT
 from webhook.admission.policy.lint import lint
-from webhook.admission.policy.shapes import FileProblem, FileProblemCollector, Object
+from webhook.admission.policy.shapes import FileProblem, FileProblemCollector, Object, problem_at
 from webhook.common.manifests.documents import STANDARD_INPUT
 from webhook.common.manifests.encoding import decode
 from webhook.common.manifests.nodes import Node, read_stream
@@ -23,6 +23,10 @@ MAX_NODES = 250_000
 """The maximum number of values in one file. This bounds the memory that reading it takes."""
 
 _YAML_ADVICE = "this is not YAML: indent with spaces, and quote a string that begins with ! & * [ or {"
+
+
+KEY = "policy.yaml"
+"""The key that the webhook reads."""
 
 
 class PolicyError(ValueError):
@@ -61,10 +65,10 @@ def read_policy(content: bytes, source: str) -> tuple[PolicyDocument, tuple[File
     """Return a policy, which may be inside its ConfigMap, and the warnings about it. Raises PolicyError."""
     text = _decode(content, source)
     root = _root_node(text, source, DOCUMENT)
-    if not is_config_map(root):
+    if not _is_config_map(root):
         return _read_document(root, text, source)
     collector = FileProblemCollector(text)
-    embedded = find_embedded_policy(root, collector)
+    embedded = _find_embedded_policy(root, collector)
     if embedded is None:
         raise PolicyError(source, collector.problems)
     try:
@@ -78,7 +82,7 @@ def policy_text(content: bytes, source: str) -> str:
     """Return the text of a valid policy, without the ConfigMap that may be around it."""
     text = _decode(content, source)
     root = _root_node(text, source, DOCUMENT)
-    embedded = find_embedded_policy(root, FileProblemCollector(text)) if is_config_map(root) else None
+    embedded = _find_embedded_policy(root, FileProblemCollector(text)) if _is_config_map(root) else None
     return str(embedded.node.value) if embedded else text
 
 
@@ -134,3 +138,49 @@ def _is_empty(root: Node) -> bool:
 def _as_policy_error(error: UnreadableInputError, source: str) -> PolicyError:
     what = f"{error.problem}; {error.advice or _YAML_ADVICE}"
     return PolicyError(source, [FileProblem((error.line or 0) + 1, (error.column or 0) + 1, what)])
+
+
+@dataclass(frozen=True, slots=True)
+class EmbeddedPolicy:
+    """The text of a policy that is embedded in another file."""
+
+    text: str
+    """The policy. If `indent` is known, empty lines precede it, so that its line numbers are those of the file."""
+
+    node: Node
+    """The node of the file that contains the policy."""
+
+    indent: int | None
+    """The indentation of the policy, or None if its lines are not lines of the file, as in a quoted string."""
+
+    def locate_in_file(self, problem: FileProblem) -> FileProblem:
+        """Translate the position of a problem in the policy to its position in the file."""
+        if self.indent is None:
+            return problem_at(self.node, f"line {problem.line} of the policy: {problem.text}")
+        return replace(problem, column=problem.column + self.indent)
+
+
+def _is_config_map(root: Node) -> bool:
+    """Return whether a document is a ConfigMap."""
+    fields = _fields(root)
+    return [fields[name].value for name in ("apiVersion", "kind") if name in fields] == ["v1", "ConfigMap"]
+
+
+def _find_embedded_policy(root: Node, collector: FileProblemCollector) -> EmbeddedPolicy | None:
+    """Return the policy in a ConfigMap, or report a problem and return None."""
+    data = _fields(root).get("data", root)
+    node = _fields(data).get(KEY)
+    if node is None or not isinstance(node.value, str):
+        collector.add_problem(
+            node or data, f"the ConfigMap has no policy in data[{KEY}]", f"write data: {{{KEY}: the policy}}"
+        )
+        return None
+    lines = collector.text[node.start : node.end].replace("\r\n", "\n").split("\n")[1:]
+    indent = min((len(line) - len(line.lstrip(" ")) for line in lines if line.strip()), default=0)
+    if "\n".join(line[indent:] for line in lines).rstrip() != node.value.rstrip():
+        return EmbeddedPolicy(node.value, node, None)
+    return EmbeddedPolicy("\n" * (node.line + 1) + node.value, node, indent)
+
+
+def _fields(node: Node) -> Mapping[object, Node]:
+    return {key.value: value for key, value in node.pairs}

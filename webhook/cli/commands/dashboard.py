@@ -20,9 +20,15 @@ from webhook.diagnosis.cluster.reads import CACHE_SECONDS
 from webhook.diagnosis.cluster.ring_reader import RingOptions, RingReader, open_ring_reader
 from webhook.diagnosis.cluster.ring_watcher import RingWatcher
 from webhook.diagnosis.status.report import RingReport, RolloutState
-from webhook.diagnosis.web.dashboard.events import CONTROLLERS, ControllerEvent, parse_event
 from webhook.diagnosis.web.dashboard.feed import Feed, create_dashboard_app
-from webhook.diagnosis.web.dashboard.picture import Outage, PageContext, build_picture
+from webhook.diagnosis.web.dashboard.picture import (
+    CONTROLLERS,
+    ControllerEvent,
+    Outage,
+    PageContext,
+    build_picture,
+    parse_event,
+)
 from webhook.diagnosis.web.playground.server import cpu_watchdog, serve_webhook
 
 _PORT = 8633

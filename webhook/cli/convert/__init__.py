@@ -1,7 +1,7 @@
 """Convert the archived operator's Habitat objects to plain workloads with annotations.
 
 `fields.py` declares every field of a Habitat object. `parser.py` reads an object according to these declarations, and
-`conversion.py` builds the workload and the report. `operator.py` finds other objects that depend on the operator.
+`conversion.py` builds the workload and the report.
 
 Design decisions:
 

@@ -11,11 +11,11 @@ from typing import Any
 
 from webhook.cli.convert import Conversion, convert
 from webhook.cli.convert.fields import FieldOutcome
-from webhook.cli.convert.operator import GROUP, KIND, advice_for_other_kind, lost_selectors, owning_habitat
 from webhook.cli.manifests.pipeline import DocumentResult
 from webhook.cli.output.report import ReportEntry, Status, not_an_object_entry
 from webhook.common.findings.links import DOCS_URL
 from webhook.common.manifests.documents import Document
+from webhook.common.objects.raw import mapping, sequence
 from webhook.common.text import pluralize
 from webhook.inject.workloads import KubeObject, Path, iter_objects
 
@@ -29,6 +29,17 @@ SecretKeys = Mapping[str, Mapping[str, frozenset[str]]]
 
 _Replacements = Mapping[Path, Sequence[dict[str, Any]]]
 """The objects that replace an object, by the path of that object in its document."""
+
+
+GROUP, KIND = "habitat.sh", "Habitat"
+
+_DROPPED_LABELS = ("habitat", "topology", "operator.habitat.sh/topology")
+"""Labels of the operator's pods that converted pods do not have."""
+_SELECTOR_FIELDS = ("selector", "matchLabels")
+_OBSOLETE_KINDS: Mapping[str, str] = {
+    "ServiceGroup": "only the operator's first releases supported it; use a Habitat with its `habitat` as `service`",
+    "HabitatPromotion": "the operator never supported it",
+}
 
 
 def secret_keys(documents: Iterable[Document], default_namespace: str) -> SecretKeys:
@@ -50,7 +61,7 @@ def convert_document(
     entries = []
     replacements: dict[Path, Sequence[dict[str, Any]]] = {}
     for kube_object in iter_objects(document.value):
-        if habitat := owning_habitat(kube_object.value):
+        if habitat := _owning_habitat(kube_object.value):
             headline = f"left out: the operator created it for {KIND}/{habitat}."
             entry = ReportEntry(kube_object.label, Status.SKIPPED, headline)
             replacements[kube_object.path] = ()
@@ -100,9 +111,9 @@ def _unconverted_entry(kube_object: KubeObject, document: Document) -> ReportEnt
         return ReportEntry(document.location, Status.INVALID, "error", problems=(problem,))
     if not kube_object.kind:
         return not_an_object_entry(document)
-    warnings = lost_selectors(kube_object.value)
+    warnings = _lost_selectors(kube_object.value)
     if group == GROUP:
-        warnings.append(f"the API server no longer knows it: {advice_for_other_kind(kube_object.kind)}; remove it")
+        warnings.append(f"the API server no longer knows it: {_advice_for_other_kind(kube_object.kind)}; remove it")
     return ReportEntry(kube_object.label, Status.SKIPPED, "skipped: NotAHabitat: it is unchanged.", tuple(warnings))
 
 
@@ -131,3 +142,38 @@ def _replace_objects(value: Any, path: Path, replacements: _Replacements, ancest
         for new_item in _replace_objects(item, (*path, "items", index), replacements, ancestors)
     ]
     return [{**value, "apiVersion": "v1", "kind": "List", "items": items}]
+
+
+def _advice_for_other_kind(kind: str) -> str:
+    """Return what to do with another kind in the operator's API group."""
+    return _OBSOLETE_KINDS.get(kind, "the operator does not know this kind")
+
+
+def _lost_selectors(value: Any) -> list[str]:
+    """Return warnings about selectors in an object that will not match converted pods."""
+    return [
+        f"{path} selects by the label {label}, which converted pods do not have: use habitat-name instead"
+        for path, labels in _find_selectors(value, "")
+        for label in _DROPPED_LABELS
+        if label in labels
+    ]
+
+
+def _owning_habitat(value: Mapping[str, Any]) -> str:
+    """Return the name of the Habitat object that owns an object, or ""."""
+    for reference in sequence(mapping(value, "metadata"), "ownerReferences"):
+        if isinstance(reference, dict) and reference.get("kind") == KIND:
+            return str(reference.get("name"))
+    return ""
+
+
+def _find_selectors(value: Any, path: str) -> Iterator[tuple[str, Mapping[str, Any]]]:
+    if isinstance(value, list):
+        for index, item in enumerate(value):
+            yield from _find_selectors(item, f"{path}[{index}]")
+    elif isinstance(value, dict):
+        for key, child in value.items():
+            child_path = f"{path}.{key}".removeprefix(".")
+            if key in _SELECTOR_FIELDS and isinstance(child, dict):
+                yield child_path, child
+            yield from _find_selectors(child, child_path)

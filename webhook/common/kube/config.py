@@ -11,7 +11,6 @@ from urllib.parse import quote, unquote
 import urllib3
 from urllib3 import HTTPHeaderDict
 
-from webhook.common.kube import service_account as serviceaccount
 from webhook.common.kube import transport
 from webhook.common.kube.access import Access, Credentials
 from webhook.common.kube.auth_providers import provider_authorization
@@ -28,6 +27,11 @@ _HEADER_NAME_PUNCTUATION = "!#$&'*+^`|"
 """The characters that a header name may contain, besides letters, digits and `_.-~`."""
 
 
+SERVICE_ACCOUNT_FOLDER = Path("/var/run/secrets/kubernetes.io/serviceaccount")
+
+_HOST_VARIABLE, _PORT_VARIABLE = "KUBERNETES_SERVICE_HOST", "KUBERNETES_SERVICE_PORT"
+
+
 def load(kubeconfig: Path | None, context: str, *, connections: int, as_user: bool = False) -> Access:
     """Load the given kubeconfig, or else the pod's ServiceAccount, or else $KUBECONFIG or ~/.kube/config.
 
@@ -37,9 +41,9 @@ def load(kubeconfig: Path | None, context: str, *, connections: int, as_user: bo
 
     Raises ConfigError.
     """
-    in_pod = kubeconfig is None and not context and serviceaccount.exists()
+    in_pod = kubeconfig is None and not context and _has_service_account()
     if in_pod and not as_user:
-        return serviceaccount.load(connections)
+        return load_service_account(connections)
     candidates = [str(kubeconfig)] if kubeconfig else os.environ.get("KUBECONFIG", "").split(os.pathsep)
     names = [name for name in candidates if name] or [DEFAULT_KUBECONFIG]
     # Unlike Path.expanduser, this leaves "~" alone if the user has no home directory, as in many containers.
@@ -49,7 +53,7 @@ def load(kubeconfig: Path | None, context: str, *, connections: int, as_user: bo
     except NoContextError:
         if not in_pod:
             raise
-    return serviceaccount.load(connections)
+    return load_service_account(connections)
 
 
 def _load_context(files: Sequence[Path], context: str, connections: int) -> Access:
@@ -85,7 +89,7 @@ def _build_access(context: Entry, cluster: Entry, user: Entry, connections: int)
             server,
             read_ca,
             _user_credentials(user, cluster, login) if server.has_tls else Credentials,  # None are sent without TLS.
-            namespace=context.text("namespace") or serviceaccount.namespace(),
+            namespace=context.text("namespace") or namespace(),
             context=context.name,
             impersonation=_impersonation_headers(user),
         )
@@ -159,3 +163,46 @@ def _impersonation_headers(user: Entry) -> HTTPHeaderDict:
                 raise user.error("impersonates a user, group or extra value with control characters")
             headers.add(f"Impersonate-{key}", value.encode().decode("latin-1"))  # This sends it as UTF-8.
     return headers
+
+
+def _has_service_account() -> bool:
+    """Return whether this process runs in a pod that has a ServiceAccount token."""
+    return _HOST_VARIABLE in os.environ and (SERVICE_ACCOUNT_FOLDER / "token").is_file()
+
+
+def namespace() -> str:
+    """Return the namespace of this pod, or "default" outside of a pod."""
+    file = SERVICE_ACCOUNT_FOLDER / "namespace"
+    return file.read_text().strip() if file.is_file() else "default"
+
+
+def load_service_account(connections: int) -> Access:
+    """Return the access of this pod. Raises ConfigError.
+
+    The kubelet replaces the token before it expires, and the CA when it changes. So each request reads both.
+    Without a CA, those of the system apply, as with `InClusterConfig` in `rest/config.go` of client-go.
+    """
+    host, port = os.environ.get(_HOST_VARIABLE, ""), os.environ.get(_PORT_VARIABLE, "")
+    if not host or not port:
+        raise ConfigError(
+            f"the variables {_HOST_VARIABLE} and {_PORT_VARIABLE} are {host!r} and {port!r}; "
+            "Kubernetes sets both in a pod"
+        )
+    token, ca = SERVICE_ACCOUNT_FOLDER / "token", SERVICE_ACCOUNT_FOLDER / "ca.crt"
+    _check_readable(token)
+    server = transport.Server(f"https://{f'[{host}]' if ':' in host else host}:{port}", connections)
+    try:
+        return Access(
+            server, LatestContent(ca), lambda: Credentials(f"Bearer {token.read_text()}"), namespace=namespace()
+        )
+    except ssl.SSLError as error:
+        raise ConfigError(f"the ServiceAccount of this pod cannot be used: {ca}: {error}") from None
+
+
+def _check_readable(file: Path) -> None:
+    try:
+        empty = not file.read_bytes().strip()
+    except OSError as error:
+        raise ConfigError(f"the ServiceAccount of this pod cannot be used: {file}: {error.strerror}") from None
+    if empty:
+        raise ConfigError(f"the ServiceAccount of this pod cannot be used: {file} is empty")

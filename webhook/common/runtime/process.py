@@ -21,6 +21,9 @@ _MMAP_THRESHOLD_BYTES = 1024 * 1024
 orjson allocates twelve times the size of its input. Mapping that anew would take a tenth of a 47 KiB review's time.
 """
 
+_MIN_FREE_BYTES = 4 * 1024 * 1024
+"""A write to a mapped file ends the process with SIGBUS if its file system is full."""
+
 _M_TRIM_THRESHOLD, _M_MMAP_THRESHOLD = -1, -3
 """Parameters of glibc's mallopt(3)."""
 
@@ -53,9 +56,9 @@ def tune_for_serving() -> None:
 
 
 def memory_folder() -> str | None:
-    """Return a writable folder whose files are in memory, or None if there is none."""
+    """Return a writable folder whose files are in memory, or None if there is none with room."""
     folder = "/dev/shm"  # noqa: S108 - callers create private names in it
-    return folder if os.access(folder, os.W_OK) else None
+    return folder if os.access(folder, os.W_OK) and shutil.disk_usage(folder).free > _MIN_FREE_BYTES else None
 
 
 def share_metrics() -> None:

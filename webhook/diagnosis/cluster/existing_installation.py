@@ -6,10 +6,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from webhook.admission.policy.configmap import KEY
 from webhook.admission.policy.document import PolicyDocument
 from webhook.admission.policy.policy import Policy
-from webhook.admission.policy.reader import PolicyError
+from webhook.admission.policy.reader import KEY, PolicyError
 from webhook.common.kube.client import Client
 from webhook.common.kube.errors import ApiError, ConfigError, none_on_status
 from webhook.common.kube.kubeconfig import NoContextError

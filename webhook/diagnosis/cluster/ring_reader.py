@@ -17,10 +17,9 @@ from webhook.common.names.installation import DEFAULT_LEASE, DEFAULT_NAMESPACE
 from webhook.common.names.rings import Ring
 from webhook.common.objects.raw import mapping, string
 from webhook.common.runtime.errors import CommandError
-from webhook.diagnosis.cluster.changed_defaults import moved_group_findings
 from webhook.diagnosis.cluster.connection import api_errors, connect
 from webhook.diagnosis.cluster.evidence import UnreadyPods, with_dependencies
-from webhook.diagnosis.cluster.injection_off import injection_off_findings
+from webhook.diagnosis.cluster.next_pods import injection_off_findings, moved_group_findings
 from webhook.diagnosis.cluster.pod_events import with_listening_ports
 from webhook.diagnosis.cluster.pod_logs import MAX_LOGS, ObservedPod
 from webhook.diagnosis.cluster.reach import InstallationReach

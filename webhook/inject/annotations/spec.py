@@ -118,7 +118,7 @@ class SupervisorSpec(NamedTuple):
 
 
 def listen_port(options: Options) -> int:
-    """Return the port on which the Supervisor listens for gossip. `peerless.py` says why it can differ."""
+    """Return the port on which the Supervisor listens for gossip. `consistency.py` says why it can differ."""
     return options.gossip_port + 1 if options.discovery == "services" else options.gossip_port
 
 

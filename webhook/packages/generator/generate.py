@@ -11,8 +11,7 @@ from webhook.packages.generator.existing import Existing, StoredObject
 from webhook.packages.generator.losses import check_manifest
 from webhook.packages.generator.manifest import render_manifest
 from webhook.packages.generator.model import WorkloadOptions
-from webhook.packages.generator.object_edits import keep_object_edits
-from webhook.packages.generator.own_edits import keep_own_edits
+from webhook.packages.generator.own_edits import keep_object_edits, keep_own_edits
 from webhook.packages.images.habitat.description import Description
 
 ReadObjects = Callable[[Sequence[tuple[str, str]]], Mapping[tuple[str, str], StoredObject]]

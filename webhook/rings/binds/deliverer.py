@@ -10,13 +10,12 @@ import orjson
 from webhook.rings.binds.backends import Backend, find_backend
 from webhook.rings.binds.bound_services import FindService
 from webhook.rings.binds.first import GRACE_SECONDS, BoundGroup
-from webhook.rings.binds.forwarding import is_old, plan_copies
+from webhook.rings.binds.forwarding import is_old, plan_copies, providers_by_group
 from webhook.rings.binds.offers import Offer
 from webhook.rings.binds.problems import BindCause, BindProblem
-from webhook.rings.binds.providers import providers_by_group
 from webhook.rings.binds.views import View, Views
 from webhook.rings.core.pods import RingPod
-from webhook.rings.gossip.reported_age import Age
+from webhook.rings.gossip.reported import Age
 from webhook.rings.gossip.reported_services import Bind
 from webhook.rings.gossip.rumors import ElectionRumor, Health, MemberRumor, Rumor, ServiceRumor
 from webhook.rings.messages import SETTLE_SECONDS, Message, MessageKind

@@ -14,7 +14,7 @@ import orjson
 
 from webhook.common.objects.owners import Workload
 from webhook.rings.binds.bound_services import FindService
-from webhook.rings.binds.providers import Provider
+from webhook.rings.binds.forwarding import Provider
 from webhook.rings.binds.views import View
 from webhook.rings.core.pods import RingPod
 from webhook.rings.gossip.rumors import STAND_IN, ServiceRumor, StandInDeparture, endpoint

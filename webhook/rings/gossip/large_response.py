@@ -19,11 +19,11 @@ from webhook.rings.gossip.reported import (
     Focus,
     ReportedState,
     SupervisorIdentity,
+    count_age,
     parse_census_leader,
     parse_identity_from_census,
     parse_reported_state,
 )
-from webhook.rings.gossip.reported_age import count_age
 from webhook.rings.gossip.reported_applied import NOTHING_APPLIED, ReportedApplied, parse_applied
 from webhook.rings.gossip.reported_services import MAX_EXPORTS_BYTES
 

@@ -6,12 +6,13 @@ Any program in a pod can respond. So values that no Supervisor would send are om
 import re
 import sys
 from collections.abc import Collection, Container, Mapping
+from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, field
+from heapq import nlargest
 from typing import Any
 
 from webhook.common.objects.raw import mapping
 from webhook.rings.core.service import GOSSIP_PORT
-from webhook.rings.gossip.reported_age import Age, count_age
 from webhook.rings.gossip.reported_applied import NOTHING_APPLIED, ReportedApplied, parse_applied
 from webhook.rings.gossip.reported_services import LoadedService, ReportedGroup, parse_groups, parse_loaded_service
 from webhook.rings.gossip.rumors import NO_CANDIDATE, AppliedName, Health
@@ -35,6 +36,12 @@ HEALTH_HOOK, SUITABILITY_HOOK = OPTIONAL_HOOKS = ("health-check", "suitability")
 
 FAILED_HOOKS = {"run_hook_failed": "run", "init_hook_failed": "init"}
 """The reasons for a restart that are crashes, and their hooks. The others are changes of configuration or package."""
+
+
+MAX_CAUSES = 3
+_MAX_GROUP_LENGTH = 255
+_MIN_SHARE = 0.1
+"""A group is a cause of the ring's age if it has at least this share of the former members of the largest one."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -141,6 +148,23 @@ class Focus:
 
 
 NO_FOCUS = Focus()
+
+
+@dataclass(frozen=True, slots=True)
+class Age:
+    """What one Supervisor remembers of former members. It knows the services only of those that it has met."""
+
+    members: int = 0
+    """The number of listed members that are not alive."""
+    groups: int = 0
+    """The number of groups without a live member. A former consumer leaves one for each bind to a Service."""
+    causes: tuple[tuple[str, int], ...] = ()
+    """The service groups with the most former members, and their numbers, the largest first."""
+
+    @property
+    def entries(self) -> int:
+        """The measure of the cost. A group takes about as much memory as a member."""
+        return self.members + self.groups
 
 
 @dataclass(frozen=True, slots=True)
@@ -273,3 +297,15 @@ def _text(value: Any) -> str:
 
 def _number(value: Any) -> int:
     return value if isinstance(value, int) and 0 <= value < 1 << 64 else 0
+
+
+def count_age(listed: int, alive: AbstractSet[str], services: Mapping[str, Collection[str]]) -> Age:
+    """Return the age of a report that lists this many members. `services` has the member ids of each group."""
+    members = listed - len(alive)
+    if not members:
+        return Age()
+    former = {group: len(ids) - len(alive & set(ids)) for group, ids in services.items()}
+    groups = sum(0 < count == len(services[group]) for group, count in former.items())
+    least = max(2, _MIN_SHARE * max(former.values(), default=0))
+    large = ((count, group) for group, count in former.items() if count >= least and len(group) <= _MAX_GROUP_LENGTH)
+    return Age(members, groups, tuple((group, count) for count, group in nlargest(MAX_CAUSES, large)))

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 
 from webhook.rings.binds.problems import BindProblem
 from webhook.rings.core.pods import RingPod
-from webhook.rings.gossip.reported_age import Age
+from webhook.rings.gossip.reported import Age
 from webhook.rings.leaders.state import Leadership
 from webhook.rings.messages import Message
 from webhook.rings.newcomers.applied import AppliedSummary

@@ -22,7 +22,7 @@ from tests.rings.binds.conditions.members import (
 from webhook.rings.binds.deliverer import Deliverer
 from webhook.rings.binds.first import GRACE_SECONDS
 from webhook.rings.binds.problems import BindCause
-from webhook.rings.gossip.reported_age import Age
+from webhook.rings.gossip.reported import Age
 from webhook.rings.gossip.rumors import Health
 from webhook.rings.messages import SETTLE_SECONDS, MessageKind
 from webhook.rings.observation.client import ProbeError

@@ -1,14 +1,15 @@
 """`habitat-webhook policy reference`: print the reference of the policy file."""
 
 from collections.abc import Iterable, Iterator
+from typing import Any
 
 import click
 
+from webhook import REPOSITORY
 from webhook.admission.policy.cases import SUITE
 from webhook.admission.policy.grammar import DOCUMENT, MAX_RULES
 from webhook.admission.policy.precedence import REFUSED, Level, table
 from webhook.admission.policy.reader import MAX_BYTES
-from webhook.admission.policy.schema import schema
 from webhook.admission.policy.shapes import ListOf, Object, Shape
 from webhook.admission.policy.values import NAMES
 from webhook.cli.group import Command
@@ -22,6 +23,9 @@ Examples:
   {PROGRAM} policy reference
   {PROGRAM} policy reference -o schema > policy.schema.json
 """
+
+
+URL = f"{REPOSITORY.replace('//github.com', '//raw.githubusercontent.com')}/main/deploy/policy.schema.json"
 
 
 @click.command(cls=Command, epilog=_EPILOG)
@@ -95,3 +99,13 @@ def _nested_object(shape: Shape) -> Object | None:
     if isinstance(shape, ListOf):
         return _nested_object(shape.item)
     return shape if isinstance(shape, Object) else None
+
+
+def schema() -> dict[str, Any]:
+    """Return a JSON Schema, draft 2020-12."""
+    return {
+        "$schema": "https://json-schema.org/draft/2020-12/schema",
+        "$id": URL,
+        "title": "Cluster-wide policy of habitat-webhook",
+        **DOCUMENT.schema,
+    }

@@ -1,4 +1,4 @@
 """Serve the web page that shows the rings of a cluster.
 
-`picture` and `events` turn a report on rings into JSON, and `feed` serves the page and streams that JSON to it.
+`picture` turns Events and a report on rings into JSON, and `feed` serves the page and streams that JSON to it.
 """

@@ -7,12 +7,14 @@ of pods.
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
+from datetime import datetime
 from typing import Any
 
 import orjson
 
 from webhook.common.commands import Quoted, command
 from webhook.common.findings.model import Finding, Severity, Trait
+from webhook.common.objects.raw import mapping
 from webhook.common.text import pluralize
 from webhook.diagnosis.formatting import finding_json
 from webhook.diagnosis.status.binds import describe_service_binds
@@ -22,7 +24,7 @@ from webhook.diagnosis.status.report import KeyStatus, PodState, PodStatus, Pres
 from webhook.diagnosis.status.startup import UnreadyContainer
 from webhook.diagnosis.status.workloads import workload_table
 from webhook.diagnosis.unchecked import remarks
-from webhook.diagnosis.web.dashboard.events import ControllerEvent, newest_first
+from webhook.rings.core import service
 from webhook.rings.core.pods import RingPod, full_name, short_name
 from webhook.rings.leaders.record import Phase
 
@@ -61,6 +63,10 @@ _UNREADY = "not ready"
 """The state of a pod that is not Ready although its Supervisor runs."""
 
 _MAX_LABEL_LENGTH = 9
+
+
+CONTROLLERS = tuple(f"habitat.sh/{part}-controller" for part in ("ring", "follow", "injection", "certificate"))
+"""The reportingComponent of the Events that the page shows, as in webhook/controller/."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -314,3 +320,42 @@ def _short_labels(pods: Sequence[RingPod]) -> list[str]:
         pod.name if len(pod.name) <= _MAX_LABEL_LENGTH or count[suffix] > 1 else f"…{suffix}"
         for pod, suffix in zip(pods, suffixes, strict=True)
     ]
+
+
+@dataclass(frozen=True, slots=True)
+class ControllerEvent:
+    """One Event, with the field names of the page's JSON.
+
+    `at` is in seconds since the epoch. `ring` is "namespace/name", or "" if the Event is not about a ring's Service.
+    """
+
+    at: float
+    reason: str
+    note: str
+    warning: bool
+    about: str
+    ring: str
+
+
+def parse_event(raw: Mapping[str, Any]) -> ControllerEvent:
+    """Parse an Event of the core API group."""
+    regarding = mapping(raw, "involvedObject")
+    kind, name, namespace = (str(regarding.get(key) or "") for key in ("kind", "name", "namespace"))
+    ring = service.ring_of({"metadata": {"name": name, "namespace": namespace}}) if kind == "Service" else None
+    observed_at = mapping(raw, "series").get("lastObservedTime") or raw.get("eventTime") or raw.get("lastTimestamp")
+    return ControllerEvent(
+        at=datetime.fromisoformat(observed_at).timestamp() if observed_at else 0.0,
+        reason=str(raw.get("reason") or ""),
+        note=str(raw.get("message") or ""),
+        warning=raw.get("type") == "Warning",
+        about=f"{kind} {namespace}/{name}",
+        ring=f"{ring.namespace}/{ring.name}" if ring else "",
+    )
+
+
+def newest_first(events: Iterable[ControllerEvent]) -> list[ControllerEvent]:
+    """Return each event once. The controller reports some both on the ring's Service and on the owners of its pods."""
+    unique: dict[tuple[str, str], ControllerEvent] = {}
+    for event in sorted(events, key=lambda event: (bool(event.ring), event.at)):
+        unique[event.reason, event.note] = event
+    return sorted(unique.values(), key=lambda event: (-event.at, event.reason, event.note))

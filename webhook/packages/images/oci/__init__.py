@@ -2,8 +2,8 @@
 
 - Formats: `image` models layers and manifests, and writes them to an archive. `tarball` and `compress` write
   reproducible layers, and `sbom` lists its packages.
-- Pushing: `push` is the entry point. It sends blobs with `upload`, which can use the repositories that `mounts`
-  remembers. It reads existing tags with `tags`, and attaches the SBOM.
+- Pushing: `push` is the entry point. It sends blobs with `upload`, which remembers the repositories that have them.
+  It reads existing tags with `tags`, and attaches the SBOM.
 - Requests: a `repository` adds retries and redirects to a `session`, which responds to the registry's authentication
   challenge.
 - Access: on a workstation, `connection` uses the credentials of Docker and Podman. In the cluster, `registry`

@@ -23,11 +23,10 @@ from webhook.packages.images.oci.image import (
     descriptor,
     digest,
 )
-from webhook.packages.images.oci.mounts import MountCache
 from webhook.packages.images.oci.repository import Repository
 from webhook.packages.images.oci.sbom import SPDX, render_sbom
 from webhook.packages.images.oci.tags import Descriptor, Tag, platform_of, read_image, read_tag
-from webhook.packages.images.oci.upload import Blob, upload_blob, upload_bytes
+from webhook.packages.images.oci.upload import Blob, MountCache, upload_blob, upload_bytes
 from webhook.packages.images.parallel import map_in_parallel
 
 _MAX_PARALLEL_CHECKS = 16

@@ -1,24 +1,34 @@
-"""Find the workloads for which injection is off, as after a Namespace was applied without its label.
+"""Find the workloads whose next pods would not be injected, or would be in another group without their data.
 
 No admission review warns about that, since no workload is edited, and the API server does not send their new pods.
 """
 
 from collections import defaultdict
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from functools import partial
 from typing import Any
 
+from webhook.admission.policy.reader import PolicyError
 from webhook.common.findings.model import Finding
 from webhook.common.findings.ring_codes import RingCode
-from webhook.common.names.keys import INJECTED
+from webhook.common.kube.client import Client
+from webhook.common.names.keys import INJECTED, PREFIX
 from webhook.common.objects.owners import Workload
 from webhook.common.objects.raw import annotations_of, controller_of, is_annotated_by_webhook, mapping
+from webhook.common.text import join_names
 from webhook.controller.detection.slipped_through import is_live, suspect
+from webhook.diagnosis.check.snapshot import ClusterSnapshot
 from webhook.diagnosis.cluster.reads import Reads, stream
+from webhook.diagnosis.explain.explanation import injected_today
 from webhook.diagnosis.explain.installation_context import DEFAULT_INSTALLATION, InstallationContext
 from webhook.diagnosis.explain.resources import NAMESPACE, POD
+from webhook.diagnosis.moved_groups import moving_options
+from webhook.diagnosis.unchecked import SETTINGS
 from webhook.inject import Reason
 from webhook.inject.decide import INJECTION_LABEL, decide
 from webhook.inject.namespaces import Namespace
+from webhook.rings.configuration.sources import by_workload
+from webhook.rings.core.pods import SELECTOR, RingPod, full_name
 
 _CAUSES = {
     Reason.NAMESPACE_NOT_ENABLED: f"the namespace is not labeled {INJECTION_LABEL}=enabled",
@@ -77,3 +87,47 @@ def read_namespaces(reads: Reads, names: Collection[str]) -> dict[str, Namespace
     """Return those of some namespaces that exist and can be read."""
     found = reads.find(NAMESPACE, (("", name) for name in names), Namespace.from_object, metadata_only=True)
     return {name: namespace for (_, name), namespace in found.items() if namespace}
+
+
+def moved_group_findings(reads: Reads, pods: Iterable[RingPod]) -> list[Finding]:
+    """Inject the oldest pod of each workload with data again, and compare its group.
+
+    For a user who may not read the policy, only the options with a default of the namespace are known.
+    """
+    workloads = by_workload(pod for pod in pods if pod.keeps_data and not pod.terminating_or_finished)
+    if not workloads:
+        return []
+    oldest = {min(members, key=lambda pod: pod.created).uid: members for members in workloads}
+    namespaces = read_namespaces(reads, {members[0].namespace for members in workloads})
+    installation = reads.get(SETTINGS, "policy", partial(_read_installation, reads.client))
+
+    def compare() -> Iterator[Finding]:
+        # The report keeps only a few fields of each pod.
+        for raw in stream(reads.client, POD, namespaces, labels=SELECTOR):
+            members = oldest.get(raw["metadata"].get("uid"))
+            if members and (options := _changed_options(raw, namespaces[members[0].namespace], installation)):
+                yield _finding(members, options)
+
+    return reads.get("changed defaults", "", lambda: list(compare())) or []
+
+
+def _finding(pods: Sequence[RingPod], options: Sequence[str]) -> Finding:
+    names = join_names([PREFIX + option for option in options])
+    message = f"a default or the policy has changed {names}, so its new pods would not get its data"
+    affected = tuple(map(full_name, pods))
+    return Finding(RingCode.DEFAULT_MOVES_GROUP, message, affected, str(pods[0].workload), pods[0].namespace)
+
+
+def _changed_options(raw: dict[str, Any], namespace: Namespace, installation: InstallationContext | None) -> list[str]:
+    context = (installation or DEFAULT_INSTALLATION).webhook_context(namespace.name, namespace, raw)
+    options = moving_options(raw, injected_today(raw, context))
+    return [option for option in options if installation or option in namespace.defaults]
+
+
+def _read_installation(client: Client) -> InstallationContext | None:
+    """Return the settings and the policy of the webhook, or None if it has none. Raises ApiError."""
+    snapshot = ClusterSnapshot(client)
+    try:
+        return snapshot.context if snapshot.admission else None
+    except PolicyError:
+        return None
