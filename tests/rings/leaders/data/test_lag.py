@@ -18,7 +18,9 @@ from tests.rings.leaders.groups import (
     state,
     view,
 )
+from webhook.rings.gossip.reported import Position
 from webhook.rings.leaders.changes.updates import updated
+from webhook.rings.leaders.data import losses
 
 
 @pytest.mark.parametrize(
@@ -79,3 +81,47 @@ def test_followers_that_have_all_lost_their_leader_stay_in_sync() -> None:
     assert (in_sync_after(12, leading(), *unready), in_sync_after(13, leading(), *unready)) == ([1, 2, 3], [1])
     suspecting = (member(n, view(2, 3, suspect=[1]), ready=False) for n in (2, 3))
     assert in_sync_after(600, leading(), *suspecting) == [1, 2, 3]
+
+
+def kept(leader, *followers, seconds=600, before=None) -> list[int]:
+    """Return the copies that stay in sync if these followers have missed writes for some seconds."""
+    record = (before or state()).record
+    since = {follower.pod.uid: NOW - seconds for follower in followers}
+    return names(losses.without_lagging(group(leader, *followers), record, leader, since).in_sync)
+
+
+def test_time_of_a_follower_does_not_begin_while_the_leader_does_not_serve() -> None:
+    paused = member(1)
+    assert losses.lagging(group(paused, member(2), member(3, ready=False)), state().record, paused, {}) == {}
+
+
+def test_synchronous_follower_that_has_ended_gets_the_time_of_one_that_lags() -> None:
+    leader, gone = leading(), ended(3)
+    record = state(synchronous=True).record
+    assert losses.lagging(group(leader, member(2), gone), record, leader, {}) == {gone.pod.uid: NOW}
+
+
+def test_only_a_leader_that_serves_and_has_the_data_leaves_followers_behind() -> None:
+    followers = member(2, ready=False), member(3, ready=False)
+    assert kept(leading(), *followers) == [1]
+    assert kept(member(1), *followers) == [1, 2, 3]
+    assert kept(leading(), *followers, before=state(2, 3)) == [2, 3]
+
+
+def test_synchronous_leader_leaves_followers_behind_only_if_its_position_is_known() -> None:
+    followers, before = (member(2, ready=False), member(3, ready=False)), state(synchronous=True)
+    assert kept(leading(position=Position(7, synchronous=True)), *followers, before=before) == [1]
+    assert kept(leading(), *followers, before=before) == [1, 2, 3]
+
+
+def test_followers_that_do_not_answer_get_no_more_time_for_being_a_majority() -> None:
+    assert kept(leading(), silent(2, 6), silent(3, 6), seconds=6) == [1]
+
+
+def test_follower_that_has_lost_its_leader_falls_behind_if_too_few_answer_to_replace_that() -> None:
+    assert kept(leading(), member(2, view(2, suspect=[1, 3]), ready=False), silent(3, 600)) == [1]
+
+
+def test_followers_fall_behind_a_leader_that_serves_without_a_report() -> None:
+    followers = (member(n, view(2, 3, 4, 5, suspect=[1]), ready=False) for n in (2, 3, 4, 5))
+    assert kept(silent(1, 0, leader_label="true"), *followers, before=state(1, 2, 3, 4, 5)) == [1]
