@@ -18,6 +18,7 @@ from testbed.processes.server import WebhookServer, exchange_review
 from tests.support.platforms import needs_proc
 from webhook.admission.server.settings import ServeSettings
 from webhook.common.runtime import process
+from webhook.common.runtime.errors import CommandError
 
 EXECUTED = (sys.executable, "-m", "webhook")
 """A forked server has imported prometheus_client before it could turn on the multiprocess mode."""
@@ -83,6 +84,10 @@ def test_memory_and_cpu_time_are_those_of_all_workers(tmp_path: Path) -> None:
         assert usage("cpu_seconds_total") > 0
 
 
-def test_metrics_are_not_kept_in_a_full_memory_folder(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(free=4096))
-    assert process.memory_folder() is None
+def test_several_workers_need_a_folder_with_room(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    for_heartbeat = process.memory_folder()
+    monkeypatch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(free=0))
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path / "missing"))
+    assert process.memory_folder() == for_heartbeat, "an empty file needs no room"
+    with pytest.raises(CommandError, match="need room in /dev/shm or TMPDIR"):
+        process.share_metrics()
