@@ -64,7 +64,7 @@ class Mutation:
     """Whether it was written down, and not generated."""
     survives: str = ""
     seed: int = 0
-    """A history that has found it. Trying that first only saves time."""
+    """A history that has found it. It is tried before the usual ones."""
 
     @contextmanager
     def applied(self) -> Iterator[None]:
@@ -135,7 +135,7 @@ def all_mutations() -> list[Mutation]:
 def first_failure(mutation: Mutation) -> str:
     """Return the first history that fails with a mutation, and the rule that it breaks, or "" if none does."""
     with mutation.applied():
-        for seed in sorted(range(HISTORIES), key=lambda seed: seed != mutation.seed):
+        for seed in dict.fromkeys((mutation.seed, *range(HISTORIES))):
             if violations := Run(generate(seed)).play().violations:
                 return f"history {seed} breaks {next(iter(violations))}"
     return ""
@@ -161,7 +161,7 @@ def main() -> int:
             caught, unexplained = caught + bool(failure), unexplained + (not failure and not entry.survives)
             result = failure or (f"survives: {entry.survives}" if entry.survives else "SURVIVES WITHOUT A REASON")
             print(f"{number:3}  {entry.function}: `{entry.old}` -> `{entry.new}`\n     {result}", flush=True)
-    print(f"{caught} of {len(numbers)} mutations were caught, each within {HISTORIES} histories.")
+    print(f"{caught} of {len(numbers)} mutations were caught, each by its own history or one of {HISTORIES}.")
     return int(unexplained > 0 or 4 * caught < 3 * len(numbers))
 
 
