@@ -9,7 +9,7 @@
 - {chosen: true, function: rules.has_data_in_old_pods, old: "bool(group.old_pods)", new: "False", seed: 81}
 
 # Mistakes that an earlier checker has missed.
-- {chosen: true, function: timings.step_down_seconds, old: "probes * PROBE_SECONDS + MAIN_LOOP_SECONDS", new: "(probes * PROBE_SECONDS + MAIN_LOOP_SECONDS) / 2", seed: 758}
+- {chosen: true, function: timings.step_down_seconds, old: "probes * PROBE_SECONDS + MAIN_LOOP_SECONDS", new: "(probes * PROBE_SECONDS + MAIN_LOOP_SECONDS) / 2", seed: 1461}
 - {chosen: true, function: data.in_sync.with_ready_members, old: "readiness.trusts(group, record, member)", new: "member.is_ready", seed: 54}
 - {chosen: true, function: data.losses.lagging, old: "not member.is_ready or not _is_reached(member, leader)", new: "not member.is_ready", seed: 54}
 - {chosen: true, function: rules.rules_out_another_majority, old: "_may_keep_its_quorum(group, record, since, apart)", new: "False", seed: 21}
