@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 from webhook.cli.main import _SECTIONS
-from webhook.common.findings.catalog import ALL_KINDS
+from webhook.cli.output.codes import ALL_KINDS
 from webhook.inject.annotations.options import BY_NAME
 
 ROOT = Path(__file__).parents[2]

@@ -13,14 +13,14 @@ from pathlib import Path
 
 import click
 
-from tools.docs import injected_pod, metrics_page, plans_table, pythons
+from tools.docs import injected_pod, metrics_page, pythons
+from tools.docs.same_condition import same_condition
 from webhook.cli.commands.annotations import as_markdown
 from webhook.cli.commands.policy import reference
 from webhook.cli.commands.policy.reference import schema
 from webhook.cli.main import cli
 from webhook.cli.output.formats import markdown_cell, markdown_table
 from webhook.common.findings.apply_warnings import ApplyWarning
-from webhook.common.findings.catalog import same_condition
 from webhook.common.findings.certificate_codes import CertificateCode
 from webhook.common.findings.doctor_codes import DoctorCode, ExplainCode
 from webhook.common.findings.event_reasons import EventReason
@@ -249,8 +249,6 @@ def expected_texts() -> dict[Path, str]:
     texts = {REFERENCE / name: _with_relative_links(text) for name, text in pages.items()}
     injected = DOCS / "what-is-injected.md"
     texts[injected] = injected_pod.with_pod(injected.read_text(), (ROOT / "README.md").read_text())
-    packages = DOCS / "image-from-a-package.md"
-    texts[packages] = plans_table.with_table(packages.read_text())
     texts |= pythons.expected_texts(ROOT)
     return texts | {ROOT / "deploy" / "policy.schema.json": dump_json(schema()) + "\n"}
 

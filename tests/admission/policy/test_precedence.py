@@ -8,7 +8,7 @@ import pytest
 
 from testbed.samples.pods import a_pod, with_redis
 from tests.admission.policy.helpers import policy
-from webhook.admission.policy.precedence import REFUSED, Level, Row, table
+from webhook.cli.commands.policy.reference import REFUSED, Level, Row, precedence_rows
 from webhook.inject import Outcome, Reason, inject
 from webhook.inject.annotations.context import InjectionContext, Layer
 
@@ -37,7 +37,9 @@ def outcome_of(by_level: dict[Level, dict[str, str]], **container: Any) -> Outco
 
 
 @pytest.mark.parametrize("option", VALUES)
-@pytest.mark.parametrize("row", list(table()), ids=lambda row: f"{row.stronger.title} over {row.weaker.title}")
+@pytest.mark.parametrize(
+    "row", list(precedence_rows()), ids=lambda row: f"{row.stronger.title} over {row.weaker.title}"
+)
 def test_stronger_of_two_wins(row: Row, option: str) -> None:
     values = VALUES[option]
     by_level = {level: {option: values[level]} for level in (row.stronger, row.weaker)}

@@ -4,7 +4,8 @@ import re
 from collections import Counter
 
 from tools.docs.reference import DOCS, ROOT, expected_texts
-from webhook.common.findings.catalog import ALL_KINDS, SAME_CONDITION, same_condition
+from tools.docs.same_condition import SAME_CONDITION, same_condition
+from webhook.cli.output.codes import ALL_KINDS
 from webhook.common.findings.check_codes import CheckCode
 from webhook.common.findings.links import reference_link
 from webhook.common.findings.writes import Write

@@ -25,8 +25,7 @@ MAX_NODES = 250_000
 _YAML_ADVICE = "this is not YAML: indent with spaces, and quote a string that begins with ! & * [ or {"
 
 
-KEY = "policy.yaml"
-"""The key that the webhook reads."""
+CONFIG_MAP_KEY = "policy.yaml"
 
 
 class PolicyError(ValueError):
@@ -169,10 +168,12 @@ def _is_config_map(root: Node) -> bool:
 def _find_embedded_policy(root: Node, collector: FileProblemCollector) -> EmbeddedPolicy | None:
     """Return the policy in a ConfigMap, or report a problem and return None."""
     data = _fields(root).get("data", root)
-    node = _fields(data).get(KEY)
+    node = _fields(data).get(CONFIG_MAP_KEY)
     if node is None or not isinstance(node.value, str):
         collector.add_problem(
-            node or data, f"the ConfigMap has no policy in data[{KEY}]", f"write data: {{{KEY}: the policy}}"
+            node or data,
+            f"the ConfigMap has no policy in data[{CONFIG_MAP_KEY}]",
+            f"write data: {{{CONFIG_MAP_KEY}: the policy}}",
         )
         return None
     lines = collector.text[node.start : node.end].replace("\r\n", "\n").split("\n")[1:]

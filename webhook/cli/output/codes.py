@@ -8,11 +8,17 @@ from typing import Any
 import click
 
 from webhook import __version__
-from webhook.common.findings.catalog import ALL_KINDS
+from webhook.common.findings.apply_warnings import ApplyWarning
+from webhook.common.findings.certificate_codes import CertificateCode
+from webhook.common.findings.check_codes import CheckCode
+from webhook.common.findings.doctor_codes import DoctorCode, ExplainCode
+from webhook.common.findings.event_reasons import EventReason
 from webhook.common.findings.file_warnings import FileWarning
 from webhook.common.findings.links import DOCS_URL, reference_link
-from webhook.common.findings.model import FINDINGS_PAGE
-from webhook.common.findings.pod_warnings import PolicyWarning
+from webhook.common.findings.model import FINDINGS_PAGE, FindingKind
+from webhook.common.findings.pod_causes import Cause
+from webhook.common.findings.pod_warnings import PodWarning, PolicyWarning
+from webhook.common.findings.ring_codes import RingCode
 from webhook.common.findings.warning import WarningKind
 from webhook.diagnosis.formatting import wrap_text
 from webhook.inject.reasons import Reason
@@ -25,6 +31,20 @@ _JSON_VERSION = 1
 _WIDTH = 100
 _WARNING_COMMANDS: dict[type, str] = {PolicyWarning: "policy check", FileWarning: "inject"}
 _MARKDOWN_LINK = re.compile(r"\[([^\]]+)\]\(([^)]+)\)")
+
+ALL_KINDS: tuple[FindingKind, ...] = (
+    *ApplyWarning,
+    *PodWarning,
+    *FileWarning,
+    *PolicyWarning,
+    *ExplainCode,
+    *Cause,
+    *RingCode,
+    *DoctorCode,
+    *CertificateCode,
+    *CheckCode,
+    *EventReason,
+)
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,7 +1,7 @@
 """Declare every finding, Event reason, and warning about a workload or a policy. This package detects nothing.
 
-Each declaration is a `FindingKind` (see `model`): a code, a severity, a meaning, and advice. `catalog` lists all of
-them, and knows which codes mean the same condition. `make docs` generates the reference pages from it.
+Each declaration is a `FindingKind` (see `model`): a code, a severity, a meaning, and advice. `make docs` generates
+the reference pages from them.
 
 | declared in         | detected in                                  | shown by                              |
 |---------------------|----------------------------------------------|---------------------------------------|

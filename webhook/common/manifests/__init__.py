@@ -3,9 +3,8 @@
 `documents` reads files into `Document`s. It uses `encoding` for the bytes, `json_stream` for JSON, and `nodes`,
 `events` and `scalars` to parse YAML as Kubernetes does. `repairs` explains common syntax errors, and finds their lines.
 
-`output` writes a document with a new value. `edit` changes only the affected lines, `compare` matches old and new
-values, `write` formats new YAML, and `verify` checks that the result reads back correctly. `installation`
-renders the manifests of `habitat-webhook install`.
+`edit` changes only the affected lines of a document, `compare` matches old and new values, `write` formats new YAML,
+and `verify` checks that the result reads back correctly. `installation` renders the manifests of `install`.
 
 Files are read as `kubectl` does: in UTF-8 or UTF-16, and the last of duplicate keys wins. Values that are nested more
 than 200 levels deep are refused, and so are aliases that expand to more than a million characters beyond the length of

@@ -196,14 +196,6 @@ class Cluster(_Table, frozen=True, kw_only=True):
     """The seconds for which a new pod waits, so that caches of DNS no longer have its old address."""
 
 
-class Manual(_Table, frozen=True, kw_only=True):
-    """The row of a plan in the table of docs/image-from-a-package.md, as Markdown."""
-
-    title: str = ""
-    one_pod: str
-    several_pods: str
-
-
 class Plan(_Table, frozen=True, kw_only=True):
     """What is known about a public plan. The facts come from its folder in habitat-sh/core-plans."""
 
@@ -214,7 +206,6 @@ class Plan(_Table, frozen=True, kw_only=True):
     """The first numbers of the oldest version."""
     max_version: int | None = None
     """The first number of the newest version."""
-    manual: Manual | None = None
 
     requests: Mapping[str, str] = field(default_factory=dict)
     """The resources that a small instance needs, with its Supervisor."""

@@ -10,16 +10,17 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 from functools import partial
+from pathlib import Path
 
 from webhook.common.findings.event_reasons import EventReason
 from webhook.common.findings.writes import FOLLOW_CONTROLLER, Write
 from webhook.common.kube.errors import ApiError
 from webhook.common.kube.scope import ScopedInformer, collection_paths
 from webhook.common.objects.rollout import KINDS, Rollout, RolloutStage
-from webhook.common.runtime.log import format_stack
+from webhook.common.runtime.log import Log, format_stack
 from webhook.common.runtime.loop import Loop
+from webhook.common.runtime.settings import flag
 from webhook.controller.follow.channels import ChannelCache
-from webhook.controller.follow.clients import ClientCache
 from webhook.controller.follow.images import ImageCache, image_builder_client
 from webhook.controller.follow.metrics import FollowMetrics
 from webhook.controller.follow.planner import (
@@ -33,9 +34,12 @@ from webhook.controller.follow.planner import (
 from webhook.controller.follow.workload import Workload, parse_workload
 from webhook.controller.manager import ControllerContext
 from webhook.controller.refusals import RETRY_SECONDS, Refusals
+from webhook.controller.settings import ControllerSettings
 from webhook.packages.images.follow import Follower
-from webhook.packages.images.habitat.builder_client import ReleaseQuery
+from webhook.packages.images.habitat.builder_client import BuilderClient, ReleaseQuery
 from webhook.packages.images.habitat.release import Release
+from webhook.packages.images.http import HttpClient
+from webhook.packages.images.oci.registry import ImageChecker, load_allowed_registries
 from webhook.packages.images.service.request import ImageRequest
 from webhook.rings.core.pods import RingPod
 
@@ -57,6 +61,9 @@ _STATES_WITH_WARNING = frozenset(
     }
 )
 """The states that cause a Warning Event, because the user has to act."""
+
+_REQUEST_SPACING_SECONDS = 0.5
+"""The minimum time between two requests. Builder allows 2 requests a second."""
 
 
 class FollowController:
@@ -293,3 +300,81 @@ class StallDetector:
 
     def _deadline(self, rollout: Rollout) -> float:
         return self._default_deadline if rollout.deadline is None else rollout.deadline
+
+
+class ClientCache:
+    """Holds the clients for Builder and registries, and recreates them every interval because Secrets change."""
+
+    def __init__(self, settings: ControllerSettings, log: Log) -> None:
+        self._settings = settings
+        self._log = log
+        self._expires_at = 0.0
+        self._authorities: bytes | None = None
+        self._http: HttpClient | None = None
+        self._builder: BuilderClient
+        self._registries: ImageChecker
+
+    @property
+    def builder(self) -> BuilderClient:
+        self._refresh()
+        return self._builder
+
+    @property
+    def registries(self) -> ImageChecker:
+        self._refresh()
+        return self._registries
+
+    def _refresh(self) -> None:
+        settings, now = self._settings, time.monotonic()
+        if now < self._expires_at:
+            return
+        http = self._http_client()
+        builder = self._try_read(
+            "follow_token_file", lambda: self._builder_client(http, _read_token(settings.follow_token_file))
+        )
+        self._builder = builder or self._builder_client(http, "")
+        names = settings.registries()
+        allowed = self._try_read(
+            "follow_registry_config", lambda: load_allowed_registries(names, settings.follow_registry_config)
+        )
+        self._registries = ImageChecker(allowed or load_allowed_registries(names), http)
+        self._expires_at = now + settings.follow_interval
+
+    def _http_client(self) -> HttpClient:
+        """Return the HTTP client. It is reused until the CA file changes, because loading all CAs is slow."""
+        file, chart_value = self._settings.follow_ca, "follow.caConfigMap"
+        authorities = self._try_read("follow_ca", lambda: Path(file).read_bytes() if file else b"")
+        if self._http is None or authorities != self._authorities:
+            usable = self._try_read("follow_ca", lambda: HttpClient(file, chart_value)) if authorities else None
+            self._http, self._authorities = usable or HttpClient("", chart_value), authorities
+        return self._http
+
+    def _builder_client(self, http: HttpClient, token: str) -> BuilderClient:
+        url, target = self._settings.follow_builder, self._settings.follow_target
+        return BuilderClient(
+            url,
+            token,
+            target,
+            http=http,
+            retry=False,
+            spacing=_REQUEST_SPACING_SECONDS,
+            setting="follow.builderTokenSecret",
+        )
+
+    def _try_read[T](self, setting: str, read: Callable[[], T]) -> T | None:
+        """Return the result of `read`, or log a warning and return None if the file of the setting is unusable.
+
+        This is not fatal, because the file may appear or be corrected later.
+        """
+        try:
+            return read()
+        except (OSError, ValueError) as error:
+            # Omit the text of a ValueError, which may contain a part of the file.
+            reason = error.strerror if isinstance(error, OSError) else "its content is invalid"
+            file = getattr(self._settings, setting)
+            self._log("warning", f"the file of {flag(setting)} cannot be used", file=file, error=reason)
+            return None
+
+
+def _read_token(path: str) -> str:
+    return Path(path).read_text().strip() if path else ""

@@ -8,7 +8,7 @@ from typing import Any
 
 from webhook.admission.policy.document import PolicyDocument
 from webhook.admission.policy.policy import Policy
-from webhook.admission.policy.reader import KEY, PolicyError
+from webhook.admission.policy.reader import CONFIG_MAP_KEY, PolicyError
 from webhook.common.kube.client import Client
 from webhook.common.kube.errors import ApiError, ConfigError, none_on_status
 from webhook.common.kube.kubeconfig import NoContextError
@@ -71,7 +71,7 @@ class ExistingInstallation:
     @property
     def has_policy(self) -> bool:
         """Whether there is a policy that is not empty. An invalid one counts, because a user wrote it."""
-        text = string(mapping(self.policy or {}, "data"), KEY)
+        text = string(mapping(self.policy or {}, "data"), CONFIG_MAP_KEY)
         try:
             return bool(text) and Policy.from_bytes(text.encode()).document != PolicyDocument()
         except PolicyError:

@@ -11,5 +11,5 @@ reading at `generate`, which calls these steps:
 4. `losses` refuses a manifest that would lose data, or have a public password.
 5. `comparison` names each change of a live object, and the changes that kubectl cannot make.
 
-`notes`, `data_notes`, and `bind_notes` list what the user still has to do.
+`notes` and `data_notes` list what the user still has to do.
 """

@@ -8,7 +8,7 @@
    Nothing waits that a first start needs: the first content of a bind, or the members of the service's own group.
 """
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 
@@ -19,17 +19,46 @@ from webhook.rings.binds.views import View
 from webhook.rings.core.awaited import may_be_waiting
 from webhook.rings.core.pods import RingPod
 from webhook.rings.gossip.reported import SupervisorIdentity
+from webhook.rings.gossip.reported_applied import MAX_COPIED_BYTES
 from webhook.rings.gossip.reported_services import Bind
 from webhook.rings.gossip.rumors import AppliedName, AppliedRumor, ServiceRumor
-from webhook.rings.messages import Message, MessageKind
+from webhook.rings.messages import Message, MessageKind, applied_copies
 from webhook.rings.newcomers.applied import AppliedCopier
 from webhook.rings.newcomers.members import MemberCopier
-from webhook.rings.newcomers.postponed import PostponedCopies
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.observation.registry import SupervisorRegistry
 from webhook.rings.observation.supervisors import LiveSupervisor, Observation
 from webhook.rings.rounds.gaps import Delays, LateGroups, may_run_without_values, would_be_missed
 from webhook.rings.rounds.sender import MessageSender, Postpone, is_result, never
+
+_MAX_POSTPONED_BYTES = 2 * MAX_COPIED_BYTES
+
+
+class PostponedCopies:
+    """The waiting rumors of one ring, by their recipient's uid. The only pod that had them may end meanwhile."""
+
+    def __init__(self) -> None:
+        self._rumors: dict[str, list[AppliedRumor]] = {}
+
+    def keep(self, message: Message) -> bool:
+        """Keep the rumors of a message, and return whether there is room for them."""
+        rumors = [rumor for rumor in message.rumors if isinstance(rumor, AppliedRumor)]
+        shared = {rumor: rumor for some in (rumors, *self._rumors.values()) for rumor in some}
+        if sum(len(rumor.content) for rumor in shared) > _MAX_POSTPONED_BYTES:
+            return False
+        self._rumors.setdefault(message.recipient.pod.uid, []).extend(shared[rumor] for rumor in rumors)
+        return True
+
+    def names(self, member: LiveSupervisor) -> set[AppliedName]:
+        return {rumor.name for rumor in self._rumors.get(member.pod.uid, ())}
+
+    def take(self, members: Iterable[LiveSupervisor]) -> list[Message]:
+        """Return the messages for another attempt, and forget them."""
+        return [copy for member in members for copy in applied_copies(member, self._rumors.pop(member.pod.uid, ()))]
+
+    def retain(self, uids: Collection[str]) -> None:
+        """Forget the rumors of all other pods."""
+        self._rumors = {uid: rumors for uid, rumors in self._rumors.items() if uid in uids}
 
 
 @dataclass(slots=True)

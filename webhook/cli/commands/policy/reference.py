@@ -1,6 +1,8 @@
 """`habitat-webhook policy reference`: print the reference of the policy file."""
 
 from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from enum import Enum
 from typing import Any
 
 import click
@@ -8,7 +10,6 @@ import click
 from webhook import REPOSITORY
 from webhook.admission.policy.cases import SUITE
 from webhook.admission.policy.grammar import DOCUMENT, MAX_RULES
-from webhook.admission.policy.precedence import REFUSED, Level, table
 from webhook.admission.policy.reader import MAX_BYTES
 from webhook.admission.policy.shapes import ListOf, Object, Shape
 from webhook.admission.policy.values import NAMES
@@ -25,7 +26,10 @@ Examples:
 """
 
 
-URL = f"{REPOSITORY.replace('//github.com', '//raw.githubusercontent.com')}/main/deploy/policy.schema.json"
+SCHEMA_URL = f"{REPOSITORY.replace('//github.com', '//raw.githubusercontent.com')}/main/deploy/policy.schema.json"
+
+REFUSED = "refused"
+"""A container that contradicts a forced value is not changed, so the pod is refused."""
 
 
 @click.command(cls=Command, epilog=_EPILOG)
@@ -57,7 +61,7 @@ def _heading(title: str, *, anchor: str) -> list[str]:
 def _precedence() -> Iterator[str]:
     yield "The first source in this table that sets a value wins."
     yield ""
-    conflicts, rows = list(table()), []
+    conflicts, rows = list(precedence_rows()), []
     for level in Level:
         own_conflicts = [conflict for conflict in conflicts if conflict.stronger is level]
         overridden = [conflict.weaker.title for conflict in own_conflicts if conflict.result != REFUSED]
@@ -105,7 +109,44 @@ def schema() -> dict[str, Any]:
     """Return a JSON Schema, draft 2020-12."""
     return {
         "$schema": "https://json-schema.org/draft/2020-12/schema",
-        "$id": URL,
+        "$id": SCHEMA_URL,
         "title": "Cluster-wide policy of habitat-webhook",
         **DOCUMENT.schema,
     }
+
+
+class Level(Enum):
+    """The sources of a value, in order of precedence. Each has a title, and a description of how it is written."""
+
+    FORCE = "policy force", "`force` of a rule"
+    CONTAINER = "container", "the container's own flag or variable, as `--group=x` or `HAB_LISTEN_HTTP`"
+    POD = "pod", "annotation `habitat.sh/<name>` of the pod"
+    NAMESPACE = "namespace default", "annotation `default.habitat.sh/<name>` of the namespace"
+    DEFAULT = "policy default", "`defaults` of a rule"
+    BUILT_IN = "built-in", "the default of [annotations](reference/annotations.md)"
+
+    @property
+    def title(self) -> str:
+        return self.value[0]
+
+    @property
+    def written_as(self) -> str:
+        return self.value[1]
+
+
+@dataclass(frozen=True, slots=True)
+class Row:
+    """Two sources with different values for one option. `result` is the title of the winner, or REFUSED."""
+
+    stronger: Level
+    weaker: Level
+    result: str
+
+
+def precedence_rows() -> Iterator[Row]:
+    """Yield every pair of sources."""
+    levels = list(Level)
+    for index, stronger in enumerate(levels):
+        for weaker in levels[index + 1 :]:
+            refused = (stronger, weaker) == (Level.FORCE, Level.CONTAINER)
+            yield Row(stronger, weaker, REFUSED if refused else stronger.title)

@@ -6,7 +6,7 @@
 - Local files: `local_folder` indexes .hart files and keys. `local_build` finds the caches of `hab`, and
   the result of `hab pkg build`. `hab_settings` reads the Builder and the token of `hab`.
 - `sources` combines local files and Builder. It returns only packages whose signature `hart` and `keys` have verified.
-- Reading a package: `unpack` streams its files out of the `xz_archive`, and records its metadata in `contents`.
+- Reading a package: `unpack` streams its files out of the `hart`, and records its metadata in `contents`.
 - Describing a service for `new`: a `description` comes from the package's files (`inspection`), or from the plan that
   Builder shows. `ports` infers its ports.
 - `supervisors` chooses Supervisor 1.6 or 2, based on the differences that `templates` finds.

@@ -1,29 +1,12 @@
-"""List all declarations, and the codes that mean the same condition."""
+"""List the codes that mean the same condition, so that their rows in the reference link to each other."""
 
 from webhook.common.findings.apply_warnings import ApplyWarning
-from webhook.common.findings.certificate_codes import CertificateCode
-from webhook.common.findings.check_codes import CheckCode
-from webhook.common.findings.doctor_codes import DoctorCode, ExplainCode
+from webhook.common.findings.doctor_codes import DoctorCode
 from webhook.common.findings.event_reasons import EventReason
-from webhook.common.findings.file_warnings import FileWarning
 from webhook.common.findings.model import FindingKind
 from webhook.common.findings.pod_causes import Cause
-from webhook.common.findings.pod_warnings import PodWarning, PolicyWarning
+from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.findings.ring_codes import RingCode
-
-ALL_KINDS: tuple[FindingKind, ...] = (
-    *ApplyWarning,
-    *PodWarning,
-    *FileWarning,
-    *PolicyWarning,
-    *ExplainCode,
-    *Cause,
-    *RingCode,
-    *DoctorCode,
-    *CertificateCode,
-    *CheckCode,
-    *EventReason,
-)
 
 SAME_CONDITION: tuple[tuple[FindingKind, ...], ...] = (
     (ApplyWarning.LEADER_CAN_LOSE_DATA, RingCode.DATA_AT_RISK),
