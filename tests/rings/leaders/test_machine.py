@@ -27,6 +27,7 @@ from tests.rings.leaders.groups import (
     view,
 )
 from webhook.rings.core.pods import DataVolume
+from webhook.rings.gossip.reported import Position, Process
 from webhook.rings.leaders.data.in_sync import claims_to_read
 from webhook.rings.leaders.machine import decide
 from webhook.rings.leaders.record import NO_RECORD, Followers, Obstacle, Phase
@@ -152,6 +153,22 @@ def test_crashed_leader_is_not_taken_back_while_slow_members_still_report_it() -
     members = leading(crashed_at=NOW - 2), member(2), member(3)
     later = decide(group(*members, after=14), decide(group(*members), state()).state)
     assert (leader_of(later), names(later.state.record.in_sync), later.notices) == (2, [2, 3], ())
+
+
+@pytest.mark.parametrize(
+    ("process", "others", "keeps_label"),
+    [
+        (Process(41, NOW - 1, has_ended_before=False), [2], False),
+        (Process(None, NOW - 1, has_ended_before=True), [2], True),
+        (Process(41, NOW - 1, has_ended_before=False), [], True),
+    ],
+    ids=["runs again", "down", "alone"],
+)
+def test_crashed_leader_gets_no_writes_while_another_copy_may_win(process, others, keeps_label) -> None:
+    report, position = view(1, *others), Position(7)
+    leader = leading(1, report, crashed_at=NOW - 1, process=process, position=position)
+    decision = decide(group(leader, *(member(n, report, position=position) for n in others)), state(1, *others))
+    assert (phase(decision), bool(decision.may_keep_label)) == ((Phase.HELD, Obstacle.COMPARING), keeps_label)
 
 
 def test_group_that_is_scaled_to_zero_does_not_wait() -> None:

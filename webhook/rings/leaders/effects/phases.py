@@ -210,8 +210,18 @@ def hold(group: Group, state: GroupState) -> Decision:
     """Keep the members from electing a leader. The last one keeps its label, because it may lead again."""
     obstacle, last = state.record.obstacle, state.record.leader
     keeper = last.uid if last and _may_be_stale(group, last, obstacle) else label_keeper(group, state)
+    if obstacle is Obstacle.COMPARING and _runs_after_crash(group, last):
+        keeper = ""  # Another member is about to win, and would lack what this one acknowledges meanwhile.
     state, sent = HOLDS[obstacle].send(group, state)
     return Decision(state=state, reason=obstacle.explanation, messages=sent, may_keep_label=keeper)
+
+
+def _runs_after_crash(group: Group, last: Copy | None) -> bool:
+    """Return whether the service of a leader with followers has started again before the hold could keep it down."""
+    leader = group.running(last)
+    if leader is None or len(group.members) == 1 or not leader.has_crashed_since(last):
+        return False
+    return bool(leader.supervisor and leader.supervisor.process and leader.supervisor.process.pid)
 
 
 def _may_be_stale(group: Group, leader: Copy, obstacle: Obstacle) -> bool:
