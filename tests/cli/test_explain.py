@@ -306,6 +306,13 @@ def test_explain_knows_every_code_that_the_manual_names() -> None:
     assert words - {entry.code for entry in all_codes()} - of_kubernetes - other_names == set()
 
 
+def test_explain_knows_every_code_with_which_a_report_skips_an_object() -> None:
+    reports = "".join(path.read_text() for path in (DOCS.parent / "tests").rglob("report.txt"))
+    codes = set(re.findall(r"skipped: (\w+):", reports))
+    assert "NotAWorkload" in codes
+    assert codes - {entry.code for entry in all_codes()} == set()
+
+
 def test_explain_prefers_a_file_to_a_code(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     Path("injected").write_text(DEPLOYMENT)

@@ -16,6 +16,7 @@ from testbed import ROOT
 STUBS = Path(mypy.__file__).parent / "typeshed/stdlib"
 FOR_UNIX = (
     "webhook/admission/server/run.py",
+    "webhook/admission/server/worker.py",
     "webhook/controller/rounds/workers.py",
     "webhook/common/runtime/signals.py",
     "webhook/common/runtime/process.py",

@@ -23,7 +23,7 @@ def test_uninject_restores_the_text_with_its_comments() -> None:
 
 def test_uninject_leaves_an_object_without_a_readable_record() -> None:
     for line, reason in (
-        ("", "NotInjected: it has no annotation habitat.sh/injected.\n"),
+        ("", "NoInjection: it has no annotation habitat.sh/injected.\n"),
         ("habitat.sh/injected: 'true'", "UnknownRecord: its annotation habitat.sh/injected cannot be read."),
     ):
         text = DEPLOYMENT.replace("# who it is", line)

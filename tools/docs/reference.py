@@ -24,7 +24,7 @@ from webhook.common.findings.apply_warnings import ApplyWarning
 from webhook.common.findings.certificate_codes import CertificateCode
 from webhook.common.findings.doctor_codes import DoctorCode, ExplainCode
 from webhook.common.findings.event_reasons import EventReason
-from webhook.common.findings.file_warnings import FileWarning
+from webhook.common.findings.file_warnings import FileWarning, Skip
 from webhook.common.findings.links import DOCS_URL, reference_link
 from webhook.common.findings.model import FindingKind
 from webhook.common.findings.pod_causes import Cause
@@ -96,6 +96,8 @@ def _findings_page() -> str:
         _reasons(),
         "## Other results of explain",
         _findings(ExplainCode),
+        "## Objects that a command skips",
+        _findings(Skip),
         "## Pods that are not ready",
         _findings(Cause),
         "## Rings",

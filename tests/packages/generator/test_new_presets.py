@@ -6,6 +6,7 @@ import subprocess
 
 import pytest
 
+from testbed.manual.page import passage
 from testbed.processes.command_line import inject
 from tests.packages.generator.test_new_clustered import api, new, variables
 from webhook.common.plans.catalog import PLANS, parse_plan
@@ -42,7 +43,7 @@ def test_manifest_of_each_plan_passes_strict_and_stays_the_same(line, new, api):
     ids=lambda p: p.names[0],
 )
 def test_plan_with_a_setup_is_in_the_manual_and_has_valid_scripts(plan):
-    assert plan.manual
+    assert plan.names[0].removesuffix("11") in passage("image-from-a-package.md", "known-packages")
     for setup in (plan.leader, *plan.presets):
         for script in (setup.ready_command, *(text for name, text in setup.files.items() if name.endswith(".env"))):
             subprocess.run(["/bin/sh", "-n", "-c", script], check=True)

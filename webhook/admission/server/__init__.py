@@ -1,4 +1,4 @@
-"""Serve the webhook: the Flask application (`app`), and the gunicorn worker that runs it (`run`).
+"""Serve the webhook: the Flask application (`app`), and the gunicorn worker that runs it (`worker`).
 
 `run` starts gunicorn with a `service.WebhookService`, which assembles everything from the `settings`. Each gunicorn
 worker serves the ports with `webhook.common.runtime.http`. The routes of `app` pass each body to the `reviewer`, which

@@ -1,6 +1,6 @@
 """The Flask application: `/mutate` reviews pods, `/validate` workloads, and `/guard-rollout` deletions of pods.
 
-It is plain WSGI. `habitat-webhook serve` runs it in the worker of `run.py`, which adds limits for hostile clients.
+It is plain WSGI. `habitat-webhook serve` runs it in the worker of `worker.py`, which adds limits for hostile clients.
 Any other server can run it too, but without those limits and without the limit on CPU time:
 
     gunicorn --threads 8 --certfile tls.crt --keyfile tls.key 'webhook.admission.server.app:create_app()'

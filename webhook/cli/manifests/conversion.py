@@ -13,6 +13,7 @@ from webhook.cli.convert import Conversion, convert
 from webhook.cli.convert.fields import FieldOutcome
 from webhook.cli.manifests.pipeline import DocumentResult
 from webhook.cli.output.report import ReportEntry, Status, not_an_object_entry
+from webhook.common.findings.file_warnings import Skip
 from webhook.common.findings.links import DOCS_URL
 from webhook.common.manifests.documents import Document
 from webhook.common.objects.raw import mapping, sequence
@@ -114,7 +115,8 @@ def _unconverted_entry(kube_object: KubeObject, document: Document) -> ReportEnt
     warnings = _lost_selectors(kube_object.value)
     if group == GROUP:
         warnings.append(f"the API server no longer knows it: {_advice_for_other_kind(kube_object.kind)}; remove it")
-    return ReportEntry(kube_object.label, Status.SKIPPED, "skipped: NotAHabitat: it is unchanged.", tuple(warnings))
+    headline = f"skipped: {Skip.NOT_A_HABITAT.code}: it is unchanged."
+    return ReportEntry(kube_object.label, Status.SKIPPED, headline, tuple(warnings))
 
 
 def _output_documents(document: Document, replacements: _Replacements) -> Iterator[tuple[Document, Any]]:

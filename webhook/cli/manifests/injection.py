@@ -9,6 +9,7 @@ from webhook.admission.warnings import ReviewedWorkload
 from webhook.cli.manifests.metadata import metadata_type_problems
 from webhook.cli.manifests.templates import ASSUMED_NAMESPACE, TemplateChange, skip, template_field
 from webhook.cli.output.report import ReportEntry, Status
+from webhook.common.findings.file_warnings import Skip
 from webhook.common.names.keys import INJECTED
 from webhook.common.text import pluralize
 from webhook.diagnosis.before_apply import warnings_at_apply
@@ -26,7 +27,7 @@ from webhook.inject.workloads import KubeObject, value_at
 _ASSUMED_NAMESPACE_NOTE = f"No namespace is named, so {ASSUMED_NAMESPACE!r} is assumed. Use -n NAME for another one."
 
 _INJECTED_LATER = (
-    "InjectedLater: the settings are valid, but Knative refuses an injected template. "
+    f"{Skip.INJECTED_LATER.code}: the settings are valid, but Knative refuses an injected template. "
     "Apply the manifest as it is: the webhook injects the pods when they are created."
 )
 
@@ -67,10 +68,10 @@ def uninject_workload(workload: KubeObject, _namespace: str) -> TemplateChange:
         operations = tuple(jsonpatch.make_patch(template, original).patch)
         return TemplateChange(ReportEntry(workload.label, Status.CHANGED, "uninjected"), original, operations)
     if _injection_record(workload) is None:
-        return skip(workload, f"NotInjected: it has no annotation {INJECTED}.")
+        return skip(workload, f"{Skip.NO_INJECTION.code}: it has no annotation {INJECTED}.")
     return skip(
         workload,
-        f"UnknownRecord: its annotation {INJECTED} cannot be read. Restore the annotation, or remove "
+        f"{Skip.UNKNOWN_RECORD.code}: its annotation {INJECTED} cannot be read. Restore the annotation, or remove "
         "everything that is named habitat-* by hand.",
     )
 

@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 
 from webhook.cli.manifests.pipeline import DocumentResult, DocumentTransform
 from webhook.cli.output.report import ReportEntry, Status, not_an_object_entry
-from webhook.common.findings.file_warnings import FileWarning
+from webhook.common.findings.file_warnings import FileWarning, Skip
 from webhook.common.manifests.documents import Document, ManifestReader
 from webhook.common.manifests.substitution import DISABLED, MARKER, count_variables
 from webhook.common.objects.raw import controller_of, mapping
@@ -94,9 +94,9 @@ def _transform_object(
     if kube_object.template_path is None and kube_object.corrected_type:
         return skip(kube_object, f"UnknownType: {_unknown_type_message(kube_object)}")
     if kube_object.template_path is None:
-        return skip(kube_object, f"NotAWorkload: {a_kind} has no pod template.")
+        return skip(kube_object, f"{Skip.NOT_A_WORKLOAD.code}: {a_kind} has no pod template.")
     if in_directory and _is_partial_workload(kube_object):
-        return skip(kube_object, f"Patch: {_PARTIAL_OBJECT.format(kind=kube_object.kind)}")
+        return skip(kube_object, f"{Skip.PATCH.code}: {_PARTIAL_OBJECT.format(kind=kube_object.kind)}")
     if not isinstance(kube_object.template, dict):
         field = template_field(kube_object)
         problem = f"{field}: the pod template is missing; add it, or remove the object ({document.location})"

@@ -13,7 +13,7 @@ from webhook.common.findings.certificate_codes import CertificateCode
 from webhook.common.findings.check_codes import CheckCode
 from webhook.common.findings.doctor_codes import DoctorCode, ExplainCode
 from webhook.common.findings.event_reasons import EventReason
-from webhook.common.findings.file_warnings import FileWarning
+from webhook.common.findings.file_warnings import FileWarning, Skip
 from webhook.common.findings.links import DOCS_URL, reference_link
 from webhook.common.findings.model import FINDINGS_PAGE, FindingKind
 from webhook.common.findings.pod_causes import Cause
@@ -38,6 +38,7 @@ ALL_KINDS: tuple[FindingKind, ...] = (
     *FileWarning,
     *PolicyWarning,
     *ExplainCode,
+    *Skip,
     *Cause,
     *RingCode,
     *DoctorCode,

@@ -6,6 +6,7 @@ from enum import Enum
 
 import click
 
+from webhook.common.findings.file_warnings import Skip
 from webhook.common.findings.warning import with_code
 from webhook.common.manifests.documents import Document
 from webhook.common.text import escape_controls, escaped_lines
@@ -58,7 +59,7 @@ def _indent_continuation(text: str) -> str:
 
 def not_an_object_entry(document: Document) -> ReportEntry:
     """Return the entry for a document or a List item that has no kind."""
-    headline = "skipped: NotAnObject: it has no kind, so it is not a Kubernetes object."
+    headline = f"skipped: {Skip.NOT_AN_OBJECT.code}: it has no kind, so it is not a Kubernetes object."
     return ReportEntry(document.location, Status.SKIPPED, headline)
 
 

@@ -1,7 +1,8 @@
-"""Declare the warnings that only the command line has, because they are about a file."""
+"""Declare the warnings and results that only the command line has, because they are about a file."""
 
 from enum import Enum
 
+from webhook.common.findings.model import FindingKind, Severity
 from webhook.common.findings.warning import WarningKind, WarningText
 
 
@@ -32,3 +33,15 @@ class FileWarning(WarningKind, Enum):
     def text(self, **values: object) -> WarningText:
         """Return the whole text, because no API server limits its length."""
         return WarningText.of(self, self.meaning.format(**values))
+
+
+class Skip(FindingKind, Enum):
+    """Why `inject`, `uninject`, or `convert` leaves an object as it is, without asking the engine."""
+
+    NOT_AN_OBJECT = "NotAnObject", Severity.NOTE, "The document has no kind, so it is not a Kubernetes object.", ""
+    NOT_A_WORKLOAD = "NotAWorkload", Severity.NOTE, "The object has no pod template.", ""
+    NOT_A_HABITAT = "NotAHabitat", Severity.NOTE, "The object is not one of the Habitat operator.", ""
+    PATCH = "Patch", Severity.NOTE, "The workload is incomplete.", "Inject the output of `kubectl kustomize`."
+    INJECTED_LATER = "InjectedLater", Severity.NOTE, "Knative refuses an injected template.", "Apply it as it is."
+    NO_INJECTION = "NoInjection", Severity.NOTE, "The workload has no injection to remove.", ""
+    UNKNOWN_RECORD = "UnknownRecord", Severity.NOTE, "`habitat.sh/injected` cannot be read.", "Restore that annotation."

@@ -1,7 +1,7 @@
 """Call the Kubernetes API with raw JSON, as the pod's ServiceAccount or with a kubeconfig.
 
 `config` finds the cluster and the credentials, from a ServiceAccount or through `kubeconfig`,
-`plugins` and `auth_providers`. `client` sends requests through `transport`, which calls the `kubernetes` package with
+`plugins`. `client` sends requests through `transport`, which calls the `kubernetes` package with
 the settings of `tls`. It reads lists through `pages` and watches through `watch`. The building blocks of a controller
 use the client: `informer`, `queue`, `election` and `events` correspond to the packages of client-go with similar names.
 `webhook_configurations` reads and patches caBundles.

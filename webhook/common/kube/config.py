@@ -13,10 +13,9 @@ from urllib3 import HTTPHeaderDict
 
 from webhook.common.kube import transport
 from webhook.common.kube.access import Access, Credentials
-from webhook.common.kube.auth_providers import provider_authorization
 from webhook.common.kube.errors import ConfigError
 from webhook.common.kube.kubeconfig import Entry, NoContextError, select_context
-from webhook.common.kube.plugins import Plugin
+from webhook.common.kube.plugins import Plugin, provider_authorization
 from webhook.common.runtime.files import LatestContent
 
 DEFAULT_KUBECONFIG = "~/.kube/config"

@@ -1,6 +1,7 @@
 """Send the copies and binds of one round, in the order in which a starting service needs them.
 
 1. Applied configuration precedes whatever lets a service start: an election's result, a bind, or an awaited member.
+   A pod that waits for its ring takes the awaited members as the sign that it has everything.
 2. Files do too, except that they follow binds. A Supervisor never writes a file that arrives while its loaded service
    waits for a bind (testbed/supervisor.md#applied-configuration).
 3. Those of other groups come last. A member stores them for the time when such a group has no pod.
@@ -8,7 +9,7 @@
    Nothing waits that a first start needs: the first content of a bind, or the members of the service's own group.
 """
 
-from collections.abc import Callable, Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 
@@ -16,16 +17,15 @@ import orjson
 
 from webhook.rings.binds.deliverer import Deliverer
 from webhook.rings.binds.views import View
-from webhook.rings.core.awaited import may_be_waiting
+from webhook.rings.core.awaited import MAX_AWAITED, awaited_hosts, host_of, may_be_waiting
 from webhook.rings.core.pods import RingPod
-from webhook.rings.gossip.reported import SupervisorIdentity
+from webhook.rings.gossip.reported import ReportedState, SupervisorIdentity
 from webhook.rings.gossip.reported_applied import MAX_COPIED_BYTES
 from webhook.rings.gossip.reported_services import Bind
 from webhook.rings.gossip.rumors import AppliedName, AppliedRumor, ServiceRumor
-from webhook.rings.messages import Message, MessageKind, applied_copies
+from webhook.rings.messages import Message, MessageKind, applied_copies, service_copy
 from webhook.rings.newcomers.applied import AppliedCopier
-from webhook.rings.newcomers.members import MemberCopier
-from webhook.rings.observation.client import ProbeError
+from webhook.rings.observation.client import ProbeError, ring_key
 from webhook.rings.observation.registry import SupervisorRegistry
 from webhook.rings.observation.supervisors import LiveSupervisor, Observation
 from webhook.rings.rounds.gaps import Delays, LateGroups, may_run_without_values, would_be_missed
@@ -221,3 +221,52 @@ def _is_about_provider(message: Message) -> bool:
 def _is_satisfied(bind: Bind, view: View) -> bool:
     first = view.group(bind.group).first
     return first is not None and set(bind.required).issubset(orjson.loads(first.exports or b"{}"))
+
+
+class MemberCopier:
+    """Plans the copies in one ring. It keeps no state while no pod waits."""
+
+    def __init__(self, registry: SupervisorRegistry) -> None:
+        self._registry = registry
+        self._sent: dict[str, set[str]] = {}
+        """The ids of the members whose rumors were sent to each waiting member."""
+
+    def plan(self, observed: Observation, now: float) -> list[Message]:
+        pairs = list(self._missing_pairs(observed, now))
+        subjects = {subject.member_id: subject for _, subject in pairs}
+        rumors = self._announcements(list(subjects.values())[:MAX_AWAITED])
+        messages = []
+        for recipient, subject in pairs:
+            if rumor := rumors.get(subject.member_id):
+                messages.append(service_copy(recipient, subject, rumor))
+        return messages
+
+    def record_sent(self, messages: Iterable[Message]) -> None:
+        for message in messages:
+            if message.kind is MessageKind.COPY and message.subject and message.recipient.member_id in self._sent:
+                self._sent[message.recipient.member_id].add(message.subject.member_id)
+
+    def _missing_pairs(self, observed: Observation, now: float) -> Iterator[tuple[LiveSupervisor, LiveSupervisor]]:
+        """Yield each waiting member with each one whose rumor was not sent to it yet."""
+        registry, awaited = self._registry, awaited_hosts(observed.pods, now)
+        waiting = [s for s in observed.supervisors if s.pod.uid in awaited and s.service]
+        self._sent = {s.member_id: self._sent.get(s.member_id, set()) for s in waiting}
+        by_host = {host_of(s.pod): s for s in observed.supervisors} if waiting else {}
+        for recipient in (s for s in waiting if registry.client.can_send(s.pod)):
+            for subject in filter(None, map(by_host.get, awaited[recipient.pod.uid])):
+                has_same_key = ring_key(registry.client, subject.pod) == ring_key(registry.client, recipient.pod)
+                if has_same_key and subject.member_id not in self._sent[recipient.member_id]:
+                    yield recipient, subject
+
+    def _announcements(self, members: Sequence[LiveSupervisor]) -> dict[str, ServiceRumor]:
+        """Return the rumor with which each member announces its service, by member id."""
+        unread = [member.pod for member in members if member.service and not member.reported]
+        responses = self._registry.fetch_states(unread) if unread else {}
+        rumors = {}
+        for member in members:
+            report = member.reported or responses.get(member.pod.uid)
+            if isinstance(report, ReportedState) and member.service:
+                group = report.services.get(member.service.group)
+                if group and group.own and group.own.exports:
+                    rumors[member.member_id] = group.own
+        return rumors
