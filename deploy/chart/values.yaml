@@ -136,7 +136,7 @@ controller:
   # Events.
   injectionCheck: true
   # Additional labels of the Services, Secrets, Events and Lease that the controller creates. Do not use a label by which
-  # Argo CD or another tool prunes objects. See docs/governed-clusters.md.
+  # Argo CD or another tool prunes objects. See docs/integrations.md#meet-the-rules-of-a-cluster.
   objectLabels: {}
   # Additional annotations of those objects.
   objectAnnotations: {}
@@ -214,7 +214,7 @@ rings:
   # may then change one annotation of pod templates. It notices a changed Secret only with watchSecrets.
   startRollouts: false
 
-# Rollouts when a release is promoted in Habitat Builder. See docs/follow-a-channel.md.
+# Rollouts when a release is promoted in Habitat Builder. See docs/releases.md#follow-a-builder-channel.
 follow:
   # Update the images of workloads with the annotation habitat.sh/follow. This lets the controller patch workloads. An
   # admission policy limits it to the release in the tag of an image.
@@ -239,7 +239,7 @@ follow:
   # registries.
   caConfigMap: ""
 
-# Images of promoted releases. See docs/follow-a-channel.md.
+# Images of promoted releases. See docs/releases.md#follow-a-builder-channel.
 images:
   # Build the image of a promoted release if the registry does not have it. A pod without permissions in the cluster builds
   # and pushes the images. Needs follow.enabled.
@@ -292,7 +292,7 @@ listenAddress: 0.0.0.0
 # Lowest level that is logged.
 logLevel: info
 
-# User and group of the pods. Use "" on OpenShift, which assigns them. See docs/managed-clusters.md.
+# User and group of the pods. Use "" on OpenShift, which assigns them. See docs/install.md#eks-gke-aks-and-openshift.
 runAsUser: 65532
 
 # Priority class of the pods, which should start before the pods that they inject. For a system-… class, the chart also

@@ -46,7 +46,7 @@ spec:
             requests: {cpu: 250m, memory: 256Mi}
             limits: {memory: 512Mi}
       # The Supervisor gives its service only 8 of these seconds to stop:
-      # docs/stopping.md.
+      # docs/start-and-stop.md#stopping-a-pod.
       terminationGracePeriodSeconds: 30
   volumeClaimTemplates:
     - apiVersion: v1

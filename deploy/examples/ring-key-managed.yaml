@@ -3,7 +3,7 @@
 # not necessary.
 #
 # Until the Secret exists, pods wait with CreateContainerConfigError. If it is
-# deleted, the controller creates it again with the same key: docs/ring-keys.md.
+# deleted, the controller creates it again with the same key: docs/security.md#ring-keys.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -1,5 +1,5 @@
 # Opens a pull request when a Builder channel has releases that the manifests do not use. Copy this file to .github/workflows/,
-# and change MANIFESTS. https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/follow-a-channel.md explains it.
+# and change MANIFESTS. https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/releases.md#follow-a-builder-channel explains it.
 name: follow-a-channel
 
 on:

@@ -14,6 +14,7 @@ _CONSOLE_BLOCK = re.compile(r"^ *```console\n(?P<lines>.*?)^ *```", re.MULTILINE
 _SAVED_FILE = re.compile(
     r"as `(?P<name>[\w./-]+\.(yaml|sh))`.*?\n( *)```\2\n(?P<text>.*?)^\3```", re.MULTILINE | re.DOTALL
 )
+_EXAMPLE_FILE = re.compile(r"\[(?P<name>[\w-]+\.(yaml|sh))\]\((?P<path>\.\./deploy/examples/[\w/-]+/(?P=name))\)")
 _INLINE_COMMAND = re.compile(r"`(?P<command>(?:kubectl|habitat-webhook) [^`]+)`")
 
 
@@ -60,7 +61,22 @@ def _commands_in(text: str) -> list[str]:
 
 def files(page: str) -> dict[str, str]:
     """Return the text of each file that the page tells its reader to save, by file name."""
-    return {match["name"]: dedent(match["text"]) for match in _SAVED_FILE.finditer((DOCS / page).read_text())}
+    text = (DOCS / page).read_text()
+    linked = {match["name"]: (DOCS / match["path"]).read_text() for match in _EXAMPLE_FILE.finditer(text)}
+    return linked | {match["name"]: dedent(match["text"]) for match in _SAVED_FILE.finditer(text)}
+
+
+def transcript(page: str) -> list[tuple[str, str]]:
+    """Return each command of a page, and the output that the page shows for it."""
+    blocks = (dedent(block["lines"]) for block in _CONSOLE_BLOCK.finditer((DOCS / page).read_text()))
+    steps = (step.partition("\n") for block in blocks for step in re.split(r"^\$ ", block, flags=re.MULTILINE)[1:])
+    return [(command, output) for command, _, output in steps]
+
+
+def shows(shown: str, printed: str) -> bool:
+    """Return whether a page shows what a command has printed, apart from spacing. An ellipsis stands for any text."""
+    parts = (re.escape(part.strip()) for part in " ".join(shown.split()).split("…"))
+    return re.fullmatch(".*".join(parts), " ".join(printed.split())) is not None
 
 
 def inline(page: str) -> list[str]:

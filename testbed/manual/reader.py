@@ -4,11 +4,11 @@ import os
 import re
 import subprocess
 import sys
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from pathlib import Path
 
 from testbed.controlplane.client import Cluster
-from testbed.manual.page import commands, files, steps
+from testbed.manual.page import commands, files, shows, steps, transcript
 
 _SECONDS = 900
 
@@ -32,6 +32,20 @@ class Reader:
         self.save_files(page)
         selected = [line for number in numbers for line in steps(page, heading)[number]]
         return self.run(*(selected if numbers else commands(page)[heading]))
+
+    def replay(self, page: str, revise: Callable[[str], str | None]) -> list[str]:
+        """Run the commands of a page, and return those whose output differs from the page's, with that output.
+
+        `revise` returns the command that runs in place of one of the page, or None to skip that one.
+        """
+        self.save_files(page)
+        differences = []
+        for written, shown in transcript(page):
+            if (command := revise(written)) is not None:
+                printed = self.run(f"{command} || true")  # A page also shows commands that must fail.
+                if not shows(self.adapt(shown), printed):
+                    differences.append(f"$ {written}\n{printed}")
+        return differences
 
     def save_files(self, page: str) -> None:
         for name, text in files(page).items():

@@ -190,7 +190,7 @@ def _rotation(run: Run) -> None:
     group.fill()
     reader = Reader(run.product.cluster, run.scratch / "rotation", {"shop": run.namespace, "deployment/web": ""})
     for heading in ("Stop all pods of a ring", "Replace the master key"):
-        reader.follow("ring-keys.md", heading)
+        reader.follow("security.md", heading)
     result = Result("gateway/rotation")
     result.require(all(_is_refused(pod, "/", token) for pod in group.pods()), "the old token still works")
     _judge_procedure(run, group, result)

@@ -94,7 +94,7 @@ def _run_again(package: str, release: str, run: Run) -> None:
 
 
 def _turn_on_appendonly(run: Run, group: Group, line: list[str]) -> None:
-    """Follow "Keep the writes of Redis" in docs/image-from-a-package.md."""
+    """Follow "Turn on the append-only file" in docs/redis.md."""
     workload, result = group.workload, Result(f"{run.scenario.name}/appendonly")
     line = [*line, '--config=appendonly = "yes"']
     result.require(run.product.attempt(*line).returncode == 2, "`new` accepted the setting before the conversion")

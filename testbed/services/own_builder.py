@@ -26,7 +26,7 @@ WRITES = 100
 _CA_FOLDER = "/hab/cache/ssl"
 
 
-def _start_builder(run: Run, tls: CertificateFiles) -> FakeDepot:
+def start_builder(run: Run, tls: CertificateFiles | None = None) -> FakeDepot:
     """Start a Builder on the cluster's network, with core in `base`, and the Supervisor and the rest in `stable`."""
     folder = run.product.packages.folder
     builder = run.cleanup.enter_context(empty_depot(Origins(folder), tls, CONTROL_PLANE_ADDRESS))
@@ -47,14 +47,14 @@ def _redis(address: str, password: str, lines: list[str]) -> list[str]:
 
 
 def _readme(run: Run, builder: FakeDepot, tls: CertificateFiles, home: Path) -> Result:
-    """Run the lines of docs/leaders.md for Redis, with nothing changed but the registry and the namespace."""
+    """Run the lines of docs/redis.md for Redis, with nothing changed but the registry and the namespace."""
     shutil.copytree(tls.directory, home / _CA_FOLDER.lstrip("/"), ignore=shutil.ignore_patterns("tls.*", "*.key"))
     variables = dict.fromkeys(("HOME", "FS_ROOT", "XDG_CACHE_HOME"), str(home))
     product = dataclasses.replace(run.product, builder=builder, variables=variables)
     names = {"registry.example.com": f"{product.registry.host}/{run.namespace}", "shop": run.namespace}
     image, new = (
         [names.get(word, word) for word in shlex.split(line.partition("|")[0])[1:]]
-        for line in commands("leaders.md")["Run a group that keeps data"]
+        for line in commands("redis.md")["Run a group that keeps data"]
         if "core/redis" in line
     )
     began = time.time()
@@ -111,7 +111,7 @@ def _own_builder(run: Run) -> None:
     folder = run.scratch / run.namespace
     tls = CertificateFiles(folder / "tls", (CONTROL_PLANE_ADDRESS,))
     tls.issue()
-    builder = _start_builder(run, tls)
+    builder = start_builder(run, tls)
     if run.options.selects("own-builder/readme"):
         run.record(_readme(run, builder, tls, folder / "home"))
     if run.options.selects("own-builder/pods"):

@@ -16,7 +16,7 @@ from testbed.services.results import Result
 from testbed.services.scenario import Run, Scenario
 from testbed.services.workload import Workload, until
 
-PAGE = "blue-green-and-canary.md"
+PAGE = "releases.md"
 BINDS = {"service": "backend:service/web", "first": "backend:greeter.default"}
 BLUE, GREEN = "blue", "green"
 

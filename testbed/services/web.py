@@ -95,7 +95,7 @@ def _roll_back(run: Run, name: str) -> None:
     web = run.new(WEB["healthy"]).start()
     old, exit_codes = {pod.uid for pod in web.pods()}, []
     with requests(web) as traffic:
-        for line in commands("image-from-a-package.md")["Release and roll back"]:
+        for line in commands("releases.md")["Release and roll back"]:
             _, *arguments = re.sub(rf"{EXAMPLE_REGISTRY}\S+", image, line).replace("shop", run.namespace).split()
             exit_codes.append(run.product.cluster.run_kubectl(*arguments).returncode)
     result = Result(name, traffic=traffic)

@@ -180,7 +180,7 @@ def habitats(cluster: Cluster) -> Iterator[None]:
 @pytest.mark.usefixtures("habitats")
 def test_documented_migration_and_rollback_work(installed: Installed, tmp_path: Path) -> None:
     """The page's commands, from Habitats that live in a cluster; this test plays the operator."""
-    cluster, steps = installed.cluster, commands("migrate-from-the-operator.md")
+    cluster, steps = installed.cluster, commands("move-in.md")
     program = tmp_path / "bin" / "habitat-webhook"
     program.parent.mkdir()
     main = "from webhook.cli.main import main; main()"

@@ -119,7 +119,7 @@ ORDERED, ON_DELETE = {"podManagementPolicy": "OrderedReady"}, {"updateStrategy":
 def test_stateful_set_creates_and_deletes_pods_as_the_manual_says(
     changes, created, deleted_before_1_37, deleted_from_1_37, cluster, namespace
 ) -> None:
-    """See docs/handovers.md#leader-groups-in-a-statefulset."""
+    """See docs/leaders.md."""
     with closing(StatefulSet(cluster, namespace, changes)) as group:
         group.wait_for_status(observedGeneration=1, replicas=created)
         assert len(group.pods()) == created

@@ -64,7 +64,7 @@ def test_controller_toggles_debug_logging_on_sighup(tmp_path: Path, api: FakeApi
 
 
 def test_serve_without_a_kubeconfig_exits_with_2_and_names_it(monkeypatch: pytest.MonkeyPatch) -> None:
-    """docs/command-line.md promises this exit status. The user in this test does not even have a home directory."""
+    """docs/integrations.md promises this exit status. The user in this test does not even have a home directory."""
     monkeypatch.delenv("HOME", raising=False)
     monkeypatch.delenv("KUBECONFIG", raising=False)
     monkeypatch.setattr("pwd.getpwuid", {}.__getitem__)

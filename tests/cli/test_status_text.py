@@ -299,7 +299,7 @@ def test_workloads_that_follow_a_channel_are_shown_as_the_documentation_says() -
     }
     followers = tuple(FollowerStatus("Deployment", "shop", name, "stable", record) for name, record in records.items())
     text = render(replace(shop(), followers=followers), STYLE)
-    [example] = re.findall(r"```\n(channels.*?)\n```", (DOCS / "follow-a-channel.md").read_text(), re.DOTALL)
+    [example] = re.findall(r"```\n(channels.*?)\n```", (DOCS / "releases.md").read_text(), re.DOTALL)
     assert f"\n\n{example}\n\n" in text
 
 

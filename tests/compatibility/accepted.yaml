@@ -1,7 +1,7 @@
 # Differences from the last release by which users gain. Empty the lists when you record a release.
 #
 #   difference     the line that the test reports; * stands for any text
-#   upgrade-note   a quotation from CHANGELOG.md or docs/upgrade-uninstall.md, which tells users about it
+#   upgrade-note   a quotation from CHANGELOG.md, which tells users about it
 facts:
   - difference: "command habitat-webhook controller: --short-lease *"
     upgrade-note: Remove the flag. Its times are now the defaults.
@@ -47,3 +47,5 @@ manifests:
     upgrade-note: corrects the readiness command
   - difference: 'new core/vault/* capabilities add: absent -> *'
     upgrade-note: Vault gets the capability `IPC_LOCK`
+  - difference: 'new core/etcd/* ConfigMap/etcd-cluster data members.env: *'
+    upgrade-note: The start script of an etcd cluster names the new page, too, which replaces no pod.

@@ -15,7 +15,7 @@ from testbed.installation.chart import CHART, helm, template
 from testbed.installation.manifests import parse
 
 ACCEPTED = yaml.safe_load(Path(__file__).with_name("accepted.yaml").read_text())
-UPGRADE_NOTES = "".join((ROOT / page).read_text() for page in ("CHANGELOG.md", "docs/upgrade-uninstall.md"))
+UPGRADE_NOTES = " ".join((ROOT / "CHANGELOG.md").read_text().split())
 
 
 def problems(differences, accepted, upgrade_notes=UPGRADE_NOTES):

@@ -9,7 +9,7 @@ import yaml
 
 from testbed.installation.chart import template
 from testbed.installation.manifests import DEPLOY, parse
-from testbed.manual.page import anchors, passage
+from testbed.manual.page import anchors
 from tests.support.promql import Selector, selectors
 from tools.docs.dashboard import dashboard
 from tools.docs.metrics_page import RULES, roles, rules
@@ -69,20 +69,14 @@ def test_every_metric_is_on_the_dashboard_or_in_an_alert() -> None:
 
 
 @pytest.mark.parametrize("rule", rules(), ids=lambda rule: rule["alert"])
-def test_alert_says_what_it_means_and_leads_to_the_runbook(rule: dict[str, dict[str, str]]) -> None:
+def test_alert_says_what_it_means_and_leads_to_its_advice(rule: dict[str, dict[str, str]]) -> None:
     name, annotations = str(rule["alert"]), rule["annotations"]
     assert annotations.keys() == {"summary", "description", "runbook_url"}
     assert annotations["summary"].endswith(".")
     assert annotations["description"].endswith(".")
     assert rule["labels"]["severity"] in ("critical", "warning", "info")
-    assert annotations["runbook_url"] == f"{DOCS_URL}/runbook.md#{name.lower()}"
-    severity_and_delay = ", ".join(filter(None, (rule["labels"]["severity"], str(rule.get("for", "")))))
-    assert passage("runbook.md", name.lower()).startswith(f"{name} | {severity_and_delay} | ")
-
-
-def test_every_anchor_of_an_alert_in_the_runbook_is_that_of_an_alert() -> None:
-    written = {anchor for anchor in anchors("runbook.md") if anchor.startswith("habitatwebhook")}
-    assert written == {rule["alert"].lower() for rule in rules()}
+    assert annotations["runbook_url"] == f"{DOCS_URL}/reference/alerts.md#{name.lower()}"
+    assert name.lower() in anchors("reference/alerts.md")
 
 
 @pytest.mark.usefixtures("programs")

@@ -166,7 +166,7 @@ def test_manual_verifies_a_signature_as_the_notes_do_and_for_the_workflow_that_s
     def flags(text: str) -> list[str]:
         return re.findall(r"--certificate-\S+ \S+", text)
 
-    page = (ROOT / "docs/stability.md").read_text().replace(REPOSITORY, SOURCE).replace("VERSION", VERSION)
+    page = (ROOT / "docs/limits.md").read_text().replace(REPOSITORY, SOURCE).replace("VERSION", VERSION)
     identity, _issuer = flags((released / "notes.md").read_text())
     assert flags(page) == [identity, _issuer]
     workflow = (ROOT / identity.partition(f"{SOURCE}/")[2].partition("@")[0]).read_text()

@@ -20,18 +20,11 @@ FILES_WITH_LINKS = [
 SUBJECTS = {
     "README.md": "documentation",
     "clustered-services.md": "a service that clusters itself",
-    "clustered-services.md#keep-the-folder-var": "--keep-var",
-    "container-restarts.md": "restarts of the container",
-    "follow-a-channel.md": "follow a Builder channel",
-    "governed-clusters.md": "charts, proxies, and cluster rules",
-    "handovers.md": "rollouts and switchovers",
+    "data-volumes.md#keep-the-folder-var": "--keep-var",
     "hardened-pods.md": "run without root",
-    "managed-clusters.md": "EKS, GKE, AKS, and OpenShift",
-    "migrate-from-the-operator.md": "move from the Habitat operator",
-    "move-from-vms-or-compose.md": "move from virtual machines or Compose",
+    "move-in.md": "move from virtual machines",
     "node-maintenance.md": "drain and upgrade nodes",
-    "pod-fields.md": "fields that behave differently",
-    "rings.md#let-the-controller-reach-the-supervisors": "let the controller reach them",
+    "operate-clusters.md": "operate etcd",
     "upgrade-uninstall.md": "upgrade, roll back, or uninstall",
 }
 """What the reader of a link must find, if that is not the name of its anchor or page."""
@@ -67,7 +60,7 @@ def test_every_linked_page_and_section_exists() -> None:
 
 def test_printed_links_reach_their_subject() -> None:
     links = sorted(printed_links(ROOT))
-    assert {"reference/annotations.md#group", "runbook.md#habitatwebhookabsent"} <= set(links)
+    assert {"reference/annotations.md#group", "reference/alerts.md#habitatwebhookabsent"} <= set(links)
     assert [link for link in links if not reaches_subject(link)] == []
 
 

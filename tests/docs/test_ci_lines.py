@@ -12,7 +12,7 @@ from testbed.manual.page import commands
 from testbed.processes.command_line import run
 from tests.admission.workloads import CASES
 
-LINES = commands("command-line.md")["Check manifests in CI"]
+LINES = commands("integrations.md")["Check manifests in CI"]
 PROJECT = {
     "chart/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
     "overlays/staging/kustomization.yaml": "{namePrefix: staging-, resources: [web.yaml]}",

@@ -43,7 +43,7 @@ WEB_PLAN = 'pkg_exposes=(port)\npkg_binds_optional=([database]="port")'
 
 def sources() -> Iterator[tuple[str, str]]:
     """Yield the name and the text of each manifest, and of each command that prints one for a package in Builder."""
-    folders = (EXAMPLES, EXAMPLES / "orders", FROM_COMPOSE)
+    folders = (EXAMPLES, EXAMPLES / "orders", EXAMPLES / "integrations", FROM_COMPOSE)
     for path in sorted(path for folder in folders for path in folder.glob("*.yaml")):
         if re.search(rf"^kind: ({'|'.join(WORKLOADS)})$", path.read_text(), re.MULTILINE):
             yield path.name, path.read_text()
@@ -197,7 +197,7 @@ def test_redis_group_replicates_and_refuses_writes_when_cut_off(name: str) -> No
 
 
 def test_sources_include_the_readme_and_the_quick_start() -> None:
-    assert {"README.md-0", "leaders.md-0", "quick-start.md-0"} <= SOURCES.keys()
+    assert {"README.md-0", "redis.md-0", "quick-start.md-0"} <= SOURCES.keys()
 
 
 @pytest.mark.parametrize(
@@ -211,9 +211,7 @@ def test_sources_include_the_readme_and_the_quick_start() -> None:
     ids=["member", "client", "controller", "stranger"],
 )
 def test_network_policy_admits_what_each_pod_needs(namespace: str, labels: dict | None, ports: set[int]) -> None:
-    text, _egress = re.findall(
-        r"^apiVersion: networking.*?(?=^```)", (DOCS / "rings.md").read_text(), re.MULTILINE | re.DOTALL
-    )
+    text = files("rings.md")["ingress.yaml"]
     if labels is None:
         labels = named(install(), "Deployment", "habitat-webhook-controller")["spec"]["template"]["metadata"]["labels"]
 
@@ -226,10 +224,10 @@ def test_network_policy_admits_what_each_pod_needs(namespace: str, labels: dict 
     assert {port["port"] for rule in rules for port in rule["ports"]} == ports
 
 
-@pytest.mark.parametrize("page", ["rings.md", "clustered-services.md"])
+@pytest.mark.parametrize("name", ["egress.yaml", "members.yaml"])
 @pytest.mark.parametrize(("namespace", "port"), [("kube-system", 53), ("openshift-dns", 5353)])
-def test_egress_policy_allows_dns(page: str, namespace: str, port: int) -> None:
-    *_, text = re.findall(r"^apiVersion: networking.*?(?=^```)", (DOCS / page).read_text(), re.MULTILINE | re.DOTALL)
+def test_egress_policy_allows_dns(name: str, namespace: str, port: int) -> None:
+    text = (EXAMPLES / "network-policies" / name).read_text()
     dns = [{"namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": namespace}}}]
     ports = [each for rule in parse(text)[0]["spec"]["egress"] if rule.get("to", dns) == dns for each in rule["ports"]]
     assert {each["protocol"] for each in ports if each["port"] == port} == {"TCP", "UDP"}
@@ -240,13 +238,8 @@ def test_install_page_has_all_example_files() -> None:
 
 
 def test_index_of_the_examples_lists_each_one() -> None:
-    listed = re.findall(r"^\| \d+\. \[(.+?)\]\(\1\)", (EXAMPLES / "README.md").read_text(), re.MULTILINE)
+    listed = re.findall(r"^\| (?:\d+\. )?\[(.+?)\]\(\1\)", (EXAMPLES / "README.md").read_text(), re.MULTILINE)
     assert sorted([*listed, "README.md"]) == sorted(path.name for path in EXAMPLES.iterdir())
-
-
-def test_page_about_compose_shows_its_example() -> None:
-    deployment = re.sub(r"\A(#.*\n)+", "", (FROM_COMPOSE / "web.yaml").read_text()).partition("---\n")[0]
-    assert f"```yaml\n{deployment}```" in (DOCS / "move-from-vms-or-compose.md").read_text()
 
 
 def test_manifests_from_compose_keep_its_images_binds_and_settings() -> None:

@@ -19,10 +19,9 @@ from tools.docs.metrics_page import rules
 
 COMMANDS = commands("runbook.md")
 PAGES = (
-    *("runbook.md", "quick-start.md", "install.md", "upgrade-uninstall.md"),
-    *("rings.md", "ring-keys.md", "hardened-pods.md", "leaders.md", "move-from-vms-or-compose.md"),
-    *("../README.md", "what-is-injected.md", "configuration.md", "security.md", "passwords.md"),
-    *("handovers.md", "container-restarts.md", "existing-images.md", "data-volumes.md", "applied-configuration.md"),
+    *("../README.md", "quick-start.md", "install.md", "upgrade-uninstall.md", "security.md", "runbook.md"),
+    *("what-is-injected.md", "configuration.md", "rings.md", "hardened-pods.md", "move-in.md"),
+    *("data-volumes.md", "leaders.md", "redis.md", "passwords.md", "leader-packages.md"),
 )
 DOCUMENTED_COMMANDS = {
     line: None

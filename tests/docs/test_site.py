@@ -1,6 +1,8 @@
 """Test the manual's site: its build, that it shows what GitHub shows, and its use in a browser."""
 
+import re
 import threading
+from collections import Counter
 from html.parser import HTMLParser
 
 import pytest
@@ -55,6 +57,16 @@ def test_site_shows_each_page_as_github_does(site):
         assert [page, *Outline(article(site, page)).text.split()] == [page, *expected]
 
 
+def test_no_id_occurs_twice_on_a_page(site):
+    for page in PAGES:
+        ids = Counter(re.findall(r' id="([^"]+)"', article(site, page)))
+        assert [(page, name) for name, count in ids.items() if count > 1] == []
+
+
+def test_menu_has_no_markup():
+    assert [title for part in CONTENTS.values() for title in part if "`" in title] == []
+
+
 def test_index_lists_each_page_once():
     assert len(PAGES) == len(set(PAGES))
 
@@ -83,6 +95,18 @@ SEARCHES = {
     "not injected": "/docs/troubleshooting/",
     "install for one team": "/docs/install/",
     "is my data safe": "/docs/leaders/",
+    "password secret": "/docs/passwords/",
+    "how to install": "/docs/install/",
+    "rollback": "/docs/releases/",
+    "backup": "/docs/backups/",
+    "redis failover": "/docs/redis/",
+    "environment variable": "/docs/configuration/",
+    "vulnerability": "/docs/security/",
+    "license": "/docs/install/",
+    "non-root": "/docs/hardened-pods/",
+    "graceful shutdown": "/docs/start-and-stop/",
+    "migrate": "/docs/move-in/",
+    "monitoring": "/docs/runbook/",
 }
 SYMPTOMS = (
     *("CrashLoopBackOff", "ImagePullBackOff", "FailedMount", "FailedPreStopHook", "Readiness probe failed"),

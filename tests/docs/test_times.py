@@ -22,13 +22,16 @@ def minutes(seconds):
         ("troubleshooting.md", f"after {minutes(outages.REPLACEMENT_SECONDS)} for the new pods of a leader group"),
         ("troubleshooting.md", f"ends {minutes(crash_loops.STABLE_SECONDS)} after the last one"),
         ("troubleshooting.md", f"only {lifecycle.STOP_SECONDS} seconds"),
-        ("stopping.md", f"kills the service after {lifecycle.STOP_SECONDS} seconds"),
-        ("stopping.md", f"sleeps for {lifecycle.SLEEP_SECONDS} seconds, or {lifecycle.LEADER_SLEEP_SECONDS} in a"),
-        ("stopping.md", f"after {lifecycle.MAX_HANDOVER_SECONDS} seconds at most"),
+        ("start-and-stop.md", f"kills the service after {lifecycle.STOP_SECONDS} seconds"),
+        (
+            "start-and-stop.md",
+            f"sleeps for {lifecycle.SLEEP_SECONDS} seconds, or {lifecycle.LEADER_SLEEP_SECONDS} in a",
+        ),
+        ("start-and-stop.md", f"after {lifecycle.MAX_HANDOVER_SECONDS} seconds at most"),
         ("leader-packages.md", f"only {lifecycle.STOP_SECONDS} s to stop"),
-        ("probes.md", f"only after {minutes(probes.DATA_LIVENESS_SECONDS)} without a response"),
-        ("probes.md", f"After {startup.OPTIONAL_PORT_SECONDS} seconds, any port"),
-        ("probes.md", f"its pods pass after {startup.OPTIONAL_PORT_SECONDS} seconds"),
+        ("start-and-stop.md", f"only after {minutes(probes.DATA_LIVENESS_SECONDS)} without a response"),
+        ("start-and-stop.md", f"After {startup.OPTIONAL_PORT_SECONDS} seconds, any port"),
+        ("start-and-stop.md", f"leader group pass after {startup.OPTIONAL_PORT_SECONDS} seconds"),
     ],
 )
 def test_time_in_the_manual_is_that_of_the_code(page, words):

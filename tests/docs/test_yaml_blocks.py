@@ -14,8 +14,8 @@ from testbed.processes.command_line import run
 from tests.admission.workloads import SERVICE, with_fields, workload
 
 PAGES = (
-    *("../README.md", "data-volumes.md", "leaders.md", "rings.md", "configuration.md", "upgrade-uninstall.md"),
-    *("binds.md", "hardened-pods.md", "stopping.md", "follow-a-channel.md", "move-from-vms-or-compose.md"),
+    *("../README.md", "data-volumes.md", "redis.md", "rings.md", "configuration.md", "binds.md"),
+    *("hardened-pods.md", "leader-packages.md", "move-in.md"),
 )
 BLOCK = re.compile(r"^ *```yaml\n(.*?)^ *```", re.MULTILINE | re.DOTALL)
 

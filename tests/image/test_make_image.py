@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from testbed import ROOT
-from testbed.manual.page import commands
+from testbed.manual.page import commands, shows, transcript
 
 REQUIRED_PROGRAMS = ("sh", "dirname", "sed", "git", "rm")
 
@@ -155,3 +155,11 @@ def test_build_succeeds_if_the_builder_does_not_report_a_platform(programs: Path
     result = make_image(programs, TAG="a:1")
     assert result.returncode == 0
     assert "  built a:1 for the default platform of docker\n" in result.stdout
+
+
+@pytest.mark.parametrize("page", ["../README.md", "quick-start.md"])
+def test_page_shows_what_make_image_prints(page: str, programs: Path) -> None:
+    fake_builder(programs, "docker", inspect="echo linux/amd64")
+    [(command, shown)] = (step for step in transcript(page) if step[0].startswith("make image"))
+    result = make_image(programs, **dict(word.split("=") for word in command.split()[2:]))
+    assert shows(shown, result.stdout), result.stdout

@@ -50,16 +50,16 @@ series in turn, so those with the most groups
 
 """
 _EXPLAINED_ELSEWHERE = {
-    ("reviews_total", "reason"): "the [reason code](reference/findings.md#the-pod-was-not-injected)",
+    ("reviews_total", "reason"): "the [reason code](reference/findings.md)",
     ("workload_warnings_total", "code"): "the [warning](reference/warnings.md)",
-    ("following_workloads", "state"): "the [state](follow-a-channel.md#see-what-follows-a-channel)",
+    ("following_workloads", "state"): "the [state](releases.md)",
 }
 """The labels whose values another page explains."""
 
 ENDING = """\
 
 The API server also counts calls that never reach the webhook: [API server metrics](runbook.md#api-server-metrics).
-The runbook lists the [alerts](runbook.md#alerts).
+[Alerts](reference/alerts.md) lists the rules that use these metrics.
 """
 
 

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import click
 
-from tools.docs import injected_pod, metrics_page, pythons
+from tools.docs import alerts_page, injected_pod, metrics_page, pythons
 from tools.docs.same_condition import same_condition
 from webhook.cli.commands.annotations import as_markdown
 from webhook.cli.commands.policy import reference
@@ -218,7 +218,8 @@ def _commands() -> str:
     return _page(
         "Commands and options",
         "`webhook/cli`",
-        "`habitat-webhook COMMAND --help` has examples. See also [Command line](command-line.md).",
+        "`habitat-webhook COMMAND --help` has examples. "
+        "See also [Use the command line in scripts](integrations.md#use-the-command-line-in-scripts).",
         _table(("command", "purpose"), map(row, commands)),
         "## Shared options",
         _table(("option", "effect"), shared),
@@ -239,6 +240,7 @@ def _with_relative_links(text: str) -> str:
 def expected_texts() -> dict[Path, str]:
     """Return the text that each file should have."""
     pages = {
+        "alerts.md": alerts_page.page(),
         "annotations.md": as_markdown(),
         "check.md": _checks(),
         "commands.md": _commands(),

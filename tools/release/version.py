@@ -19,7 +19,7 @@ REPOSITORY = re.compile(r'(?<=^REPOSITORY = "https://github.com/)[^"]+', re.MULT
 _HOME = re.compile(r"(?<=^home: https://github.com/).+", re.MULTILINE)
 _FILES_WITH_LINKS = (
     "pyproject.toml",
-    "docs/stability.md",
+    "docs/limits.md",
     "webhook/**/*.py",
     "deploy/**/*.yaml",
     "deploy/**/*.json",

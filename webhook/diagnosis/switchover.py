@@ -80,7 +80,7 @@ def describe_unseen_lag(target: str, record: Record | None) -> str:
         return ""
     return (
         f"the controller cannot see whether {target} has caught up, unless its package prints a position. The writes "
-        f"that it has not received yet are lost. See {DOCS_URL}/handovers.md#switch-over"
+        f"that it has not received yet are lost. See {DOCS_URL}/leaders.md#switch-over"
     )
 
 
@@ -140,7 +140,7 @@ def successor(requested: RingPod, pods: Collection[RingPod]) -> RingPod | None:
         return None  # the watch has not delivered the request yet, or the controller has not handled it
     if former and (code := former.switchover_refused):
         refusal = Refusal.of(code)
-        explanation = refusal.explanation if refusal else f"See {DOCS_URL}/handovers.md#switch-over"
+        explanation = refusal.explanation if refusal else f"See {DOCS_URL}/leaders.md#switch-over"
         raise SwitchoverError(f"The controller refused the request ({code}). {explanation}")
     is_forced = requested.switchover == forced(requested.name)
     members = (pod for pod in pods if in_same_group(pod, requested) and (pod.uid == requested.uid) == is_forced)

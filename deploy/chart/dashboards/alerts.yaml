@@ -29,7 +29,7 @@ groups:
           description: >-
             Prometheus has found no webhook pod for two minutes. With failurePolicy Fail, annotated pods
             cannot be created. If it finds no controller either, only this alert fires.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookabsent
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookabsent
 
       # The delay is longer than that of HabitatWebhookAbsent, so that an outage of all pods pages only once. After such an
       # outage, only new failures count.
@@ -65,7 +65,7 @@ groups:
           description: >-
             {{ $labels.name }} did not respond to {{ $value | humanize }} calls in ten minutes. The API server
             rejected these objects.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookcallsfail
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookcallsfail
 
       # The validating webhook always fails open, which leaves no pod without injection.
       - alert: HabitatWebhookFailsOpen
@@ -93,7 +93,7 @@ groups:
           description: >-
             {{ $labels.name }} did not respond to {{ $value | humanize }} calls in ten minutes. Because of
             failurePolicy Ignore, these objects were created without injection.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookfailsopen
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookfailsopen
 
       - alert: HabitatWebhookPodsNotInjected
         expr: |-
@@ -105,7 +105,7 @@ groups:
           description: >-
             {{ $value | humanize }} pods have habitat.sh/ annotations but were not injected. They were
             created before the webhook was installed, or while it did not respond.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookpodsnotinjected
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookpodsnotinjected
 
       - alert: HabitatWebhookInternalErrors
         expr: |-
@@ -125,7 +125,7 @@ groups:
           description: >-
             {{ $value | humanize }} reviews ended with HTTP 500 in ten minutes. The webhook's log has a line
             with the uid of each.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookinternalerrors
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookinternalerrors
 
       - alert: HabitatWebhookHandshakesFail
         expr: |-
@@ -136,7 +136,7 @@ groups:
           description: >-
             {{ $value | humanize }} handshakes failed in ten minutes. The most common cause is a caBundle
             that does not match the certificate.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookhandshakesfail
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookhandshakesfail
 
       - alert: HabitatWebhookOverloaded
         expr: |-
@@ -156,7 +156,7 @@ groups:
           description: >-
             The webhook refused {{ $value | humanize }} connections or reviews in ten minutes because it had
             too many at once.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookoverloaded
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookoverloaded
 
       - alert: HabitatWebhookSlow
         expr: |-
@@ -168,7 +168,7 @@ groups:
           description: >-
             The slowest 1% of reviews take {{ $value | humanizeDuration }} or more. A few milliseconds are
             normal.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookslow
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookslow
 
       - alert: HabitatWebhookNamespacesOld
         expr: |-
@@ -180,7 +180,7 @@ groups:
           description: >-
             The namespaces cached by a webhook pod are {{ $value | humanizeDuration }} old. Changes to
             namespace labels and defaults have no effect.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhooknamespacesold
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhooknamespacesold
 
       - alert: HabitatWebhookPolicyRefused
         expr: |-
@@ -192,7 +192,7 @@ groups:
           description: >-
             A webhook pod refused the policy file. The last good policy stays in force; a pod that never had
             one is not ready.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookpolicyrefused
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookpolicyrefused
   - name: habitat-webhook.certificates
     rules:
       # A renewal is due when a third of the lifetime is left. If it is due later, replace Inf with three times the seconds
@@ -208,7 +208,7 @@ groups:
           summary: The webhook's certificate was not renewed in time.
           description: >-
             The certificate expires in {{ $value | humanizeDuration }}, and its renewal is overdue.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookcertificatenotrenewed
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookcertificatenotrenewed
 
       - alert: HabitatWebhookCertificateExpires
         expr: |-
@@ -221,7 +221,7 @@ groups:
           summary: The webhook's certificate is about to expire.
           description: >-
             The certificate expires in {{ $value | humanizeDuration }}. After that, annotated pods cannot be created.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookcertificateexpires
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookcertificateexpires
 
       - alert: HabitatWebhookCertificateRefused
         expr: |-
@@ -241,7 +241,7 @@ groups:
           description: >-
             The webhook refused {{ $value | humanize }} pairs of certificate and key, and still serves the
             previous pair.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookcertificaterefused
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookcertificaterefused
 
       - alert: HabitatWebhookCaNotReplaced
         expr: |-
@@ -253,7 +253,7 @@ groups:
           description: >-
             {{ $value | humanizePercentage }} of the CA's lifetime remain. The next CA is normally published
             when a third remains.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookcanotreplaced
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookcanotreplaced
 
       - alert: HabitatWebhookCaTroubled
         expr: |-
@@ -264,7 +264,7 @@ groups:
           summary: The CA cannot be used.
           description: >-
             The controller reports the CA as {{ $labels.state }}. Certificates are not renewed.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookcatroubled
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookcatroubled
 
       - alert: HabitatWebhookCaBundleWrong
         expr: |-
@@ -276,7 +276,7 @@ groups:
           description: >-
             {{ $value | humanize }} entries of webhook configurations do not contain the CA, and the
             controller cannot repair them.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookcabundlewrong
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookcabundlewrong
 
       - alert: HabitatWebhookCaBundleFoughtOver
         expr: |-
@@ -286,7 +286,7 @@ groups:
           summary: Another program overwrites the caBundle.
           description: >-
             The controller had to repair the caBundle {{ $value | humanize }} times in an hour.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookcabundlefoughtover
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookcabundlefoughtover
 
       - alert: HabitatWebhookCertificatesStuck
         expr: |-
@@ -296,7 +296,7 @@ groups:
           summary: The controller cannot manage the certificates.
           description: >-
             {{ $value | humanize }} attempts failed in 15 minutes. The controller's log has the reason.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookcertificatesstuck
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookcertificatesstuck
   - name: habitat-webhook.rings
     rules:
       - alert: HabitatWebhookNoController
@@ -311,7 +311,7 @@ groups:
           description: >-
             No controller holds the Lease, or Prometheus scrapes none. A failover can lose data, leader labels do
             not move, new pods get no peers, and certificates are not renewed.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhooknocontroller
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhooknocontroller
 
       - alert: HabitatWebhookTwoControllers
         expr: |-
@@ -323,7 +323,7 @@ groups:
           description: >-
             {{ $value | humanize }} controllers report that they are the leader. The most likely cause is a
             second installation in the cluster.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhooktwocontrollers
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhooktwocontrollers
 
       - alert: HabitatWebhookControllerBlind
         expr: |-
@@ -334,7 +334,7 @@ groups:
           summary: The controller receives no updates from the API server.
           description: >-
             The last update was {{ $value | humanizeDuration }} ago. One a minute is normal.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookcontrollerblind
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookcontrollerblind
 
       - alert: HabitatWebhookPodsWithoutPeers
         expr: |-
@@ -346,7 +346,7 @@ groups:
           summary: Pods have no peers.
           description: >-
             {{ $value | humanize }} pods have no live peer although their ring has other live pods.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookpodswithoutpeers
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookpodswithoutpeers
 
       - alert: HabitatWebhookRingSplit
         expr: |-
@@ -358,7 +358,7 @@ groups:
           description: >-
             In {{ $value | humanize }} rings, Supervisors have lost contact with each other for minutes.
             Rings normally heal within seconds.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookringsplit
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookringsplit
 
       # A group that has its own series has its own alert, too.
       - alert: HabitatWebhookNoLeader
@@ -376,7 +376,7 @@ groups:
           description: >-
             In {{ $value | humanize }} groups no pod has the label habitat.sh/leader. Services that select the label
             have no endpoint.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhooknoleader
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhooknoleader
 
       # A workload that has its own series has its own alert, too.
       - alert: HabitatWebhookServiceCrashLoop
@@ -394,7 +394,7 @@ groups:
           description: >-
             In {{ $value | humanize }} pods the Supervisor restarts the service again and again. Their containers keep
             running, so Kubernetes counts no restarts.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookservicecrashloop
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookservicecrashloop
 
       - alert: HabitatWebhookRingOld
         expr: |-
@@ -406,7 +406,7 @@ groups:
           description: >-
             The Supervisors of a ring remember {{ $value | humanize }} former members. Each replaced pod adds one, and
             several thousand multiply the CPU time and the memory of every pod in the ring.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookringold
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookringold
 
       - alert: HabitatWebhookRingsMerged
         expr: |-
@@ -418,7 +418,7 @@ groups:
           description: >-
             {{ $value | humanize }} rings have members that belong to another ring. The merged rings may
             share a leader.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookringsmerged
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookringsmerged
 
       - alert: HabitatWebhookRingsOutOfReach
         expr: |-
@@ -430,7 +430,7 @@ groups:
           description: >-
             {{ $value | humanize }} rings have Supervisors that do not respond to the controller. These rings do
             not heal after a network failure.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookringsoutofreach
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookringsoutofreach
 
       - alert: HabitatWebhookGatewayTokenRefused
         expr: |-
@@ -442,7 +442,7 @@ groups:
           description: >-
             The controller cannot query {{ $value | humanize }} pods. Their rings do not heal, and their leader labels
             do not move.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookgatewaytokenrefused
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookgatewaytokenrefused
 
       - alert: HabitatWebhookRingKeyMissing
         expr: |-
@@ -454,7 +454,7 @@ groups:
           description: >-
             {{ $value | humanize }} managed ring keys were deleted while pods need them. New pods of these
             rings cannot start.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookringkeymissing
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookringkeymissing
 
       - alert: HabitatWebhookForeignService
         expr: |-
@@ -466,7 +466,7 @@ groups:
           description: >-
             {{ $value | humanize }} rings have no Service, and so no DNS name, because another Service has
             that name. The controller does not change it.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookforeignservice
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookforeignservice
 
       - alert: HabitatWebhookRingsStuck
         expr: |-
@@ -477,7 +477,7 @@ groups:
           description: >-
             {{ $value | humanize }} attempts failed in 15 minutes. The controller's log has the rings and
             the reasons.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookringsstuck
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookringsstuck
 
       - alert: HabitatWebhookPeersLate
         expr: |-
@@ -489,7 +489,7 @@ groups:
           description: >-
             The slowest 1% of new pods wait {{ $value | humanizeDuration }} or more for their peers. Less
             than a second is normal.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookpeerslate
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookpeerslate
 
       - alert: HabitatWebhookReleaseFailed
         expr: |-
@@ -500,7 +500,7 @@ groups:
           description: >-
             {{ $value | humanize }} workloads that follow a Builder channel returned to the previous release,
             because the rollout of the new one did not complete.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookreleasefailed
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookreleasefailed
 
       - alert: HabitatWebhookBuilderSilent
         expr: |-
@@ -512,7 +512,7 @@ groups:
           description: >-
             The controller does not know the release of {{ $value | humanize }} packages in the channels that
             workloads follow. The workloads keep their releases.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookbuildersilent
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookbuildersilent
 
       - alert: HabitatWebhookEventsDropped
         expr: |-
@@ -523,7 +523,7 @@ groups:
           description: >-
             {{ $value | humanize }} occurrences in an hour were not written as Events, so kubectl describe
             does not show them.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookeventsdropped
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookeventsdropped
 
   # These alerts have the namespace of the affected pods, so Alertmanager can route them to a team. A scrape may have moved
   # it to exported_namespace. The alerts get both labels, because the operator's enforcedNamespaceLabel overwrites the first.
@@ -553,7 +553,7 @@ groups:
           summary: A leader group has no leader.
           description: >-
             No pod leads {{ $labels.group }} in namespace {{ $labels.namespace }}, so it accepts no writes.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookgroupnoleader
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookgroupnoleader
 
       - alert: HabitatWebhookGroupWaitsForData
         expr: |-
@@ -576,7 +576,7 @@ groups:
           description: >-
             No member of {{ $labels.group }} in namespace {{ $labels.namespace }} that answers has the data, so the
             controller appoints no leader.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookgroupwaitsfordata
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookgroupwaitsfordata
 
       - alert: HabitatWebhookGroupNotServing
         expr: |-
@@ -601,7 +601,7 @@ groups:
           description: >-
             The pods that the clients of {{ $labels.group }} in namespace {{ $labels.namespace }} need are not Ready.
             habitat-webhook status -n {{ $labels.namespace }} shows why.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookgroupnotserving
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookgroupnotserving
 
       # The range bridges a change of the active controller, which would otherwise page again.
       - alert: HabitatWebhookGroupDataLost
@@ -618,7 +618,7 @@ groups:
           description: >-
             {{ $labels.group }} in namespace {{ $labels.namespace }} continued without its latest data
             {{ $value | humanizeDuration }} ago.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookgroupdatalost
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookgroupdatalost
 
       - alert: HabitatWebhookGroupDataInAnotherGroup
         expr: |-
@@ -636,7 +636,7 @@ groups:
             An edit has moved pods in namespace {{ $labels.namespace }} to the group {{ $labels.group }} of the ring
             {{ $labels.ring }}, while the old pods have the data. habitat-webhook status -n {{ $labels.namespace }}
             shows the edit, and the commands that undo it, move the data, or start empty.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookgroupdatainanothergroup
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookgroupdatainanothergroup
 
       - alert: HabitatWebhookGroupOneCopyLeft
         expr: |-
@@ -660,7 +660,7 @@ groups:
           description: >-
             Only one Ready member of {{ $labels.group }} in namespace {{ $labels.namespace }} has the data. If it fails,
             the group waits for it or loses data.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookgrouponecopyleft
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookgrouponecopyleft
 
       - alert: HabitatWebhookGroupMajorityOnOneNode
         expr: |-
@@ -677,7 +677,7 @@ groups:
           description: >-
             If the node {{ $labels.node }} fails, {{ $labels.group }} in namespace {{ $labels.namespace }} loses its
             majority.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookgroupmajorityononenode
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookgroupmajorityononenode
 
       - alert: HabitatWebhookWorkloadCrashLoop
         expr: |-
@@ -694,7 +694,7 @@ groups:
           description: >-
             In {{ $value | humanize }} pods of {{ $labels.kind }} {{ $labels.workload }} in namespace
             {{ $labels.namespace }}, the Supervisor restarts the service again and again.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookworkloadcrashloop
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookworkloadcrashloop
 
       - alert: HabitatWebhookGroupsOmitted
         expr: |-
@@ -711,4 +711,4 @@ groups:
           description: >-
             {{ $value | humanize }} groups or workloads in namespace {{ $labels.namespace }} have no series and no
             alerts of their own, because the limit is reached.
-          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookgroupsomitted
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/reference/alerts.md#habitatwebhookgroupsomitted

@@ -135,7 +135,7 @@ webhooks:
   {{- end }}
   {{- if $guard }}
 
-  # Makes the rollout of a StatefulSet replace one member of a leader group at a time (docs/handovers.md).
+  # Makes the rollout of a StatefulSet replace one member of a leader group at a time (docs/leaders.md#rollouts-and-switchovers).
   - name: rollout.habitat.sh
     admissionReviewVersions: [v1]
     clientConfig:

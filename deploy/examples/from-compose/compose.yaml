@@ -1,4 +1,4 @@
-# The application of docs/move-from-vms-or-compose.md, before the move. The
+# The application of docs/move-in.md, before the move. The
 # other files in this folder are the same services on Kubernetes.
 services:
   api:

@@ -1,5 +1,5 @@
 # A kustomize component that adds to the other examples what Pod Security
-# "restricted" and Kyverno's best practices require: docs/governed-clusters.md.
+# "restricted" and Kyverno's best practices require: docs/integrations.md#meet-the-rules-of-a-cluster.
 # List this folder under `components` in your kustomization.yaml.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component

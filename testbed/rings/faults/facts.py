@@ -38,7 +38,7 @@ class Write(NamedTuple):
 
 @dataclass(slots=True)
 class Copy:
-    """All that a client has ever read from one place. docs/replication.md says when a copy ends."""
+    """All that a client has ever read from one place. docs/leader-packages.md says when a copy ends."""
 
     member: Member
     entries: set[int] = field(default_factory=set)

@@ -21,7 +21,7 @@ from webhook.rings.core.pod_parser import ring_pod
 
 OUTAGE_SECONDS = 90.0
 SLOW_SECONDS = 240.0
-"""A container with data is not restarted before its Supervisor has been silent for this long (docs/probes.md)."""
+"""A container with data restarts only if its Supervisor is silent for this long (docs/start-and-stop.md)."""
 
 _MOVES_ANY_LEADER = {"switch_over", "block_messages", "force", "lose_packets", *EDITS}
 _REASONS = {

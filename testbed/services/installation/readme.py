@@ -1,21 +1,25 @@
-"""Run the Deployment of the README, and follow the README from top to bottom."""
+"""Follow the README and the quick start from top to bottom, and compare the output that they show."""
 
-import os
-import subprocess
-import sys
-from pathlib import Path
+import contextlib
+import re
+from collections.abc import Iterator
 
 from testbed.installation.chart import NAMESPACE
 from testbed.installation.manifests import parse
-from testbed.manual.page import commands, files
+from testbed.manual.page import files
+from testbed.manual.reader import Reader
+from testbed.node.cluster import NodeCluster
+from testbed.node.storage import provisioning
+from testbed.services.own_builder import start_builder
 from testbed.services.packages import WEB
 from testbed.services.results import Result
 from testbed.services.scenario import Run, Scenario
 from testbed.services.workload import Workload
 
 _README = "../README.md"
-_NEEDS_THE_INTERNET = ("make ", "pipx ")
-"""The run has already built and pushed the image, and has the command line."""
+_OUR_IMAGE = re.compile(r"(?<=--image )(registry.example.com/habitat-webhook|habitat-webhook:\S+)")
+_NOT_RUN = ("make ", "pipx ", "kind ", "export HAB_AUTH_TOKEN")
+"""The run has a cluster, the image, and the command line, and its Builder needs no token."""
 
 
 def readme_deployment(run: Run) -> Workload:
@@ -26,35 +30,49 @@ def readme_deployment(run: Run) -> Workload:
 
 
 def _follow_readme(run: Run) -> None:
-    product, folder, result = run.product, run.scratch / "readme", Result("installation/readme")
-    image = product.cluster.get("deployment", NAMESPACE, "-n", NAMESPACE)["spec"]["template"]["spec"]["containers"][0]
     example = parse(files(_README)["web.yaml"])[0]["spec"]["template"]["spec"]["containers"][0]["image"]
-    folder.mkdir()
-    for name, text in files(_README).items():
-        (folder / name).write_text(text.replace(example, product.image(WEB["healthy"])))
-    programs = (Path(sys.executable).parent, product.cluster.access.kubectl.parent, os.environ["PATH"])
-    environment = os.environ | {"KUBECONFIG": str(product.cluster.kubeconfig), "PATH": ":".join(map(str, programs))}
+    (old_name, old_tag), (name, tag) = example.split(":"), run.product.image(WEB["healthy"]).rsplit(":", 1)
+    _replay(run, _README, Reader(run.product.cluster, run.scratch / "readme", {old_name: name, old_tag: tag}))
 
-    def shell(line: str) -> subprocess.CompletedProcess[str]:
-        command = ["bash", "-o", "pipefail", "-c", line.replace("registry.example.com/habitat-webhook", image["image"])]
-        return subprocess.run(command, capture_output=True, text=True, cwd=folder, env=environment)
 
-    lines = [line for section in commands(_README).values() for line in section]
-    product.uninstall()
-    try:
-        *steps, status, request, gateway, preview, policy = (
-            shell(line) for line in lines if not line.startswith(_NEEDS_THE_INTERNET)
-        )
-    finally:
-        shell("kubectl delete namespace shop; habitat-webhook uninstall | kubectl delete --ignore-not-found -f -")
-        product.uninstall()
-        product.install()
-    for step in (*steps, status, request, preview, policy):
-        result.require(step.returncode == 0, f"{step.args[-1]} failed\n{step.stdout}{step.stderr}")
-    result.require(status.stdout.endswith("1 workload, 3 pods: nothing is wrong\n"), f"status differs\n{status.stdout}")
-    result.require(request.stdout, "the service has not responded")
-    result.require("401 Unauthorized" in gateway.stderr, f"the gateway is open\n{gateway.stderr}")
+def _follow_quick_start(run: Run) -> None:
+    product, folder = run.product, run.scratch / "quick-start"
+    builder = start_builder(run)
+    run.cleanup.enter_context(provisioning(product.cluster, "shop", folder / "volumes"))
+    reader = Reader(product.cluster, folder, {}, HAB_BLDR_URL=builder.url, XDG_CACHE_HOME=str(folder))
+    _replay(run, "quick-start.md", reader)
+
+
+def _replay(run: Run, page: str, reader: Reader) -> None:
+    cluster, result = run.product.cluster, Result(run.scenario.name)
+    [container] = cluster.get("deployment", NAMESPACE, "-n", NAMESPACE)["spec"]["template"]["spec"]["containers"]
+
+    def revise(command: str) -> str | None:
+        if command.startswith("kind load image-archive "):
+            assert isinstance(cluster, NodeCluster), "the nodes of this cluster cannot load an image"
+            cluster.load_image(reader.folder / command.rsplit(maxsplit=1)[-1])
+        return None if command.startswith(_NOT_RUN) else _OUR_IMAGE.sub(container["image"], command)
+
+    with _without_installation(run, reader):
+        differences = reader.replay(page, revise)
+    result.require(not differences, "the page shows other output than this:\n" + "\n".join(differences))
     run.record(result)
 
 
-SCENARIOS = [Scenario("installation/readme", ["installation/readme"], _follow_readme, exclusive=True)]
+@contextlib.contextmanager
+def _without_installation(run: Run, reader: Reader) -> Iterator[None]:
+    run.product.uninstall()
+    try:
+        yield
+    finally:
+        reader.run(
+            "kubectl delete namespace shop", "habitat-webhook uninstall | kubectl delete --ignore-not-found -f -"
+        )
+        run.product.uninstall()
+        run.product.install()
+
+
+SCENARIOS = [
+    Scenario("installation/readme", ["installation/readme"], _follow_readme, exclusive=True),
+    Scenario("installation/quick-start", ["installation/quick-start"], _follow_quick_start, exclusive=True),
+]

@@ -104,7 +104,7 @@ def _wait_until_healthy(argo: ArgoCD, *names: str) -> None:
 def _bootstrap(run: Run, argo: ArgoCD, image: Document, name: str) -> tuple[Workload, Callable[[str], None]]:
     """Sync the chart and an application at once. Return the web server, and a function that commits an image tag."""
     saved, cluster = files("integrations.md"), run.product.cluster
-    chart = yaml.safe_load(saved["apps/habitat-webhook.yaml"])
+    chart = yaml.safe_load(saved["application.yaml"])
     chart["spec"]["source"]["repoURL"] = argo.url
 
     def commit_tag(tag: str) -> None:

@@ -14,7 +14,7 @@ from testbed.services.product import tree_of
 from testbed.services.scenario import Run
 from testbed.services.workload import REPLICAS, Workload, until
 
-_MOVE_PAGE = "move-data-to-a-volume.md"
+_MOVE_PAGE = "data-volumes.md"
 _LARGE_KEYS = 100_000
 _SNAPSHOTS_ONLY = '--config=appendonly = "no"'
 _DATABASE, _SNAPSHOT = 20, "cache.rdb"
@@ -71,7 +71,7 @@ def _restore_volume(run: Run, reader: Reader) -> None:
 def _change_redis(run: Run, reader: Reader) -> None:
     workload = start_redis(run, _SNAPSHOTS_ONLY)
     digest = backups.fill_redis(reader, "first")
-    assert reader.follow("image-from-a-package.md", "Keep the writes of Redis").count("aof_enabled:1") == 4
+    assert reader.follow("redis.md", "Turn on the append-only file").count("aof_enabled:1") == 4
     backups.assert_redis_has(reader, digest)
 
     digest = backups.fill_redis(reader, "second")
@@ -84,7 +84,7 @@ def _change_redis(run: Run, reader: Reader) -> None:
     reader.follow("runbook.md", "Replace the lost volume of a follower")
     backups.assert_redis_has(reader, digest)
 
-    reader.follow("handovers.md", "Go down to one pod")
+    reader.follow("leaders.md", "Go down to one pod")
     backups.assert_redis_has(reader, digest)
     backups.fill_redis(reader, "alone")
 

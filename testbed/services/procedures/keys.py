@@ -13,7 +13,7 @@ from testbed.services.procedures.setting import procedure, start_redis
 from testbed.services.scenario import Run
 from testbed.services.workload import Pod, Workload, until
 
-PAGE, STOP = "ring-keys.md", "Stop all pods of a ring"
+PAGE, STOP = "security.md", "Stop all pods of a ring"
 _PROBE_SECONDS = 7
 """A Supervisor tries its peer twice in this time."""
 

@@ -2,13 +2,14 @@
 
 import itertools
 import json
+from itertools import combinations
 from typing import Any
 
 import pytest
 
 from testbed.samples.pods import a_pod, with_redis
 from tests.admission.policy.helpers import policy
-from webhook.cli.commands.policy.reference import REFUSED, Level, Row, precedence_rows
+from webhook.cli.commands.policy.reference import REFUSED, Level
 from webhook.inject import Outcome, Reason, inject
 from webhook.inject.annotations.context import InjectionContext, Layer
 
@@ -37,21 +38,18 @@ def outcome_of(by_level: dict[Level, dict[str, str]], **container: Any) -> Outco
 
 
 @pytest.mark.parametrize("option", VALUES)
-@pytest.mark.parametrize(
-    "row", list(precedence_rows()), ids=lambda row: f"{row.stronger.title} over {row.weaker.title}"
-)
-def test_stronger_of_two_wins(row: Row, option: str) -> None:
+@pytest.mark.parametrize(("stronger", "weaker"), list(combinations(Level, 2)), ids=lambda level: level.title)
+def test_stronger_of_two_wins(stronger: Level, weaker: Level, option: str) -> None:
     values = VALUES[option]
-    by_level = {level: {option: values[level]} for level in (row.stronger, row.weaker)}
+    by_level = {level: {option: values[level]} for level in (stronger, weaker)}
     outcome = outcome_of(by_level, **(IN_CONTAINER[option] if Level.CONTAINER in by_level else {}))
-    if row.result == REFUSED:
+    if (stronger, weaker) == REFUSED:
         [problem] = outcome.problems
         assert outcome.reason is Reason.POLICY_DENIED
         assert f'{option} has another value here, but policy rule force forces "{values[Level.FORCE]}"' in problem.what
         return
     assert outcome.spec is not None
-    assert str(getattr(outcome.spec.options, option.replace("-", "_"))) == values[row.stronger]
-    assert row.result == row.stronger.title
+    assert str(getattr(outcome.spec.options, option.replace("-", "_"))) == values[stronger]
 
 
 PAIRS = [("config-secret", "config-map"), ("data-claim", "data-volume"), ("peer", "discovery")]

@@ -13,7 +13,7 @@ from webhook.cli.convert import FIELDS, Conversion, convert
 from webhook.cli.convert.fields import FieldOutcome
 from webhook.inject import apply, inject
 
-PAGE = ROOT / "docs" / "migrate-from-the-operator.md"
+PAGE = ROOT / "docs" / "reference" / "convert.md"
 
 
 def converted(**service: str) -> Conversion:

@@ -191,7 +191,7 @@ def test_record_round_trips() -> None:
 
 
 def test_every_state_is_in_the_documentation() -> None:
-    page = (DOCS / "follow-a-channel.md").read_text()
+    page = (DOCS / "releases.md").read_text()
     assert re.findall(r"^\| `([a-z-]+)` \|", page, re.MULTILINE)[: len(FollowState)] == [
         state.code for state in FollowState
     ]

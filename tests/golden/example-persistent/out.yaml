@@ -247,7 +247,7 @@ spec:
               mountPath: /habitat
               readOnly: true
       # The Supervisor gives its service only 8 of these seconds to stop:
-      # docs/stopping.md.
+      # docs/start-and-stop.md#stopping-a-pod.
       terminationGracePeriodSeconds: 30
       volumes:
         - name: habitat-peers

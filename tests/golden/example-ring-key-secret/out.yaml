@@ -4,7 +4,7 @@
 # Create your own key. Never use this one:
 #   hab ring key generate vault
 #   kubectl create secret generic vault-ring --from-file=ring-key=<the file that was written>
-# To change the key, all pods of the ring must stop: docs/ring-keys.md#rotate-a-key.
+# To change the key, all pods of the ring must stop: docs/security.md#rotate-a-key.
 apiVersion: v1
 kind: Secret
 metadata:

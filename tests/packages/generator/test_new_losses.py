@@ -150,10 +150,10 @@ def test_running_server_does_not_become_one_that_loses_data(change, new, api):
 def test_pod_with_the_only_copy_is_not_replaced(change, new, api):
     running = new("acme/ledger", NONE).apply(api)
     assert new("acme/ledger").spec == running.spec
-    assert "move-data-to-a-volume.md" in refusal(new("acme/ledger", change))
+    assert "data-volumes.md#move-data-to-a-volume" in refusal(new("acme/ledger", change))
     assert new("acme/ledger", change, NONE).exit_code == 0
     running.objects["Deployment"]["spec"]["paused"] = True
-    assert "move-data-to-a-volume.md" in refusal(new("acme/ledger", change))
+    assert "data-volumes.md#move-data-to-a-volume" in refusal(new("acme/ledger", change))
     running.objects["Deployment"]["spec"]["replicas"] = 0
     assert new("acme/ledger", change).exit_code == 0
 

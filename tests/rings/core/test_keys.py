@@ -65,7 +65,7 @@ def test_dry_run_secret_differs_only_in_holding_no_key() -> None:
 def test_messages_say_what_to_do_and_fit_an_event() -> None:
     note = keys.missing_key_note(RING, "shop", KEY.revision)
     parts = ("shop/habitat-ring-shared.infra-key", KEY.revision, "Create the Secret again", "HAB_RING_KEY")
-    assert all(part in note for part in (*parts, "ring-keys.md#rotate-a-key"))
+    assert all(part in note for part in (*parts, "security.md#rotate-a-key"))
     longest_ring = Ring("n" * 12, "r" * 50)
     assert len(keys.missing_key_note(longest_ring, "x" * 63, f"{longest_ring}-20260101000000")) <= 1024
     assert "Delete the pods that wait" in keys.mixed_keys_note(RING)

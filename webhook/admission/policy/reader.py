@@ -121,17 +121,13 @@ def _root_node(text: str, source: str, shape: Object) -> Node:
         parts = read_stream(text, source, max_nodes=MAX_NODES)
     except UnreadableInputError as error:
         raise _as_policy_error(error, source) from None
-    documents = [(part.line, part.root) for part in parts if part.root is not None and not _is_empty(part.root)]
+    documents = [(p.line, p.root) for p in parts if p.root and (p.root.kind != "scalar" or p.root.value is not None)]
     if not documents:
         raise PolicyError(source, [FileProblem(1, 1, f"the file is empty; write a {shape.name}")])
     if len(documents) > 1:
         what = f"the file has {len(documents)} documents; write one {shape.name}"
         raise PolicyError(source, [FileProblem(documents[1][0] + 1, 1, what)])
     return documents[0][1]
-
-
-def _is_empty(root: Node) -> bool:
-    return root.kind == "scalar" and root.value is None
 
 
 def _as_policy_error(error: UnreadableInputError, source: str) -> PolicyError:

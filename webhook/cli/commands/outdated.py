@@ -111,7 +111,7 @@ def _as_text(comparisons: Sequence[Comparison], *, written: bool) -> str:
     if not comparisons:
         return (
             f"No workload follows a channel. Set {FOLLOW.key}: stable on the metadata of a workload "
-            f"({DOCS_URL}/follow-a-channel.md)."
+            f"({DOCS_URL}/releases.md#follow-a-builder-channel)."
         )
     several = len({comparison.workload.kube_object.namespace for comparison in comparisons}) > 1
     lines = [_workload_line(comparison, written=written, with_namespace=several) for comparison in comparisons]

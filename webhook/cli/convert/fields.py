@@ -1,6 +1,6 @@
 """Every field of a Habitat object, declared once with what it becomes.
 
-The parser (`parser.py`), the report of `habitat-webhook convert` and the table in docs/migrate-from-the-operator.md
+The parser (`parser.py`), the report of `habitat-webhook convert` and the table in docs/reference/convert.md
 are derived from FIELDS. It has the fields of the operator's types v1beta1 and v1beta2, which shared one custom resource
 and were distinguished by `customVersion` (testbed/supervisor.md#operator).
 """

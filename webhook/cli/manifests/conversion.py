@@ -21,8 +21,8 @@ from webhook.common.text import pluralize
 from webhook.inject.workloads import KubeObject, Path, iter_objects
 
 _NEXT_STEPS = (
-    "Label the namespace habitat.sh/injection=enabled, or the pods are not injected. "
-    f"Remove the operator's own objects before you apply the new ones: {DOCS_URL}/migrate-from-the-operator.md"
+    "Label the namespace habitat.sh/injection=enabled, or the pods are not injected. Remove the operator's own "
+    f"objects before you apply the new ones: {DOCS_URL}/move-in.md#move-from-the-habitat-operator"
 )
 
 SecretKeys = Mapping[str, Mapping[str, frozenset[str]]]

@@ -86,7 +86,7 @@ class ApplyWarning(WarningKind, Enum):
     DATA_IN_VAR = (
         "DataInVar",
         "{package} keeps its data in var, which is lost with the pod: save the data, and run new with --keep-var",
-        "The volume has only `data`. See [Keep the directory var](clustered-services.md#keep-the-folder-var).",
+        "The volume has only `data`. See [Keep the directory var](data-volumes.md#keep-the-folder-var).",
     )
     CLUSTER_PLAN_FAILS = (
         "ClusterPlanFails",
@@ -142,8 +142,8 @@ class ApplyWarning(WarningKind, Enum):
         "{name} has no effect: did you mean the annotation {correct}?",
         (
             "The prefix is misspelled, or the setting is among the labels. If the workload has no `habitat.sh/` "
-            "annotation at all, the webhook is not called, and only [the command line](command-line.md#check-manifests"
-            "-in-ci) warns."
+            "annotation at all, the webhook is not called, and only "
+            "[the command line](integrations.md#check-manifests-in-ci) warns."
         ),
     )
     NOT_ANNOTATED = (
@@ -166,10 +166,10 @@ class ApplyWarning(WarningKind, Enum):
         (
             "Kubernetes creates the second pod of a StatefulSet when the first is ready. The controller therefore "
             "appoints a single pod as the leader. It cannot do so with your own gateway token, peers, or a ring key "
-            "that it [may not read](ring-keys.md#use-your-own-key). Change that, or follow the advice. Kubernetes does "
+            "that it [may not read](security.md#use-your-own-key). Change that, or follow the advice. Kubernetes does "
             "not allow changes to `podManagementPolicy`, so delete an existing StatefulSet with `kubectl delete "
             "--cascade=orphan`, which keeps its pods, and apply it again. `Parallel` [changes rollouts, "
-            "too](handovers.md#leader-groups-in-a-statefulset)."
+            "too](leaders.md#leader-groups-in-a-statefulset)."
         ),
     )
     LEADER_CAN_LOSE_DATA = (
@@ -177,7 +177,7 @@ class ApplyWarning(WarningKind, Enum):
         "topology leader: rollouts can lose all data: add a readiness command that checks replication",
         (
             "A new pod may be Ready before it has copied the data, even if it has a volume. Add a readiness probe "
-            "whose [command checks replication](replication.md#check-replication). If the package's "
+            "whose [command checks replication](leader-packages.md#check-replication). If the package's "
             '`health-check` hook or your HTTP probe already does, set `habitat.sh/checks-replication: "true"`. If the '
             'group keeps no data, set `habitat.sh/stateless: "true"`, which also turns off the protection of data.'
         ),
@@ -186,8 +186,8 @@ class ApplyWarning(WarningKind, Enum):
         "LeaderPlanFails",
         "topology leader: {package} does not survive a change of leader: habitat-webhook status says why",
         (
-            "The hooks of this public plan [are known to fail](leaders.md#what-is-known-about-replication) in a leader "
-            "group."
+            "The hooks of this public plan [are known to fail](leader-packages.md#what-is-known-about-replication) "
+            "in a leader group."
         ),
     )
     DATA_NOT_ON_CLAIM = (
@@ -214,7 +214,7 @@ class ApplyWarning(WarningKind, Enum):
         (
             "The controller needs the key to send messages to the Supervisors. Without it, the members elect at "
             "random, and may choose one that has no data. [Let the controller read the "
-            "Secret](ring-keys.md#use-your-own-key): `habitat-webhook status` prints the commands. The webhook cannot "
+            "Secret](security.md#use-your-own-key): `habitat-webhook status` prints the commands. The webhook cannot "
             "see permissions, so the warning also appears after you have done that."
         ),
     )
@@ -247,15 +247,15 @@ class ApplyWarning(WarningKind, Enum):
         "RunHookWithoutExec",
         "{package} is killed right after its signal: without the injected preStop script, nothing waits for it",
         (
-            "The `run` hook of this public plan has no `exec`, so [only the injected `preStop` "
-            "script](stopping.md) waits for its service. A pod lacks that script if it has its own hook, or no shell."
+            "The `run` hook of this public plan has no `exec`, so only our scripts wait for its service. "
+            "[Some pods lack them](start-and-stop.md#stopping-a-pod), such as those without a shell."
         ),
     )
     GROUP_DROPPED = (
         "GroupDropped",
         "the service runs as 42:42, without the group {group} of {field}: set {cure}",
         (
-            "A root Supervisor [drops the pod's groups](pod-fields.md). "
+            "A root Supervisor [drops the pod's groups](what-is-injected.md#fields-that-behave-differently). "
             "With `fsGroup`, the service then cannot read its ServiceAccount's token. If it uses neither that nor a "
             "volume of that group, set `automountServiceAccountToken: false`."
         ),
@@ -290,14 +290,14 @@ class ApplyWarning(WarningKind, Enum):
         "ProbeEndsWait",
         "{probe} can restart the container while it waits for its ring: raise failureThreshold to {threshold}",
         (
-            "Without a controller, the service [starts after 30 seconds](applied-configuration.md#wait-for-the-ring), "
+            "Without a controller, the service [starts after 30 seconds](configuration.md#wait-for-the-ring), "
             "so the kubelet would kill each attempt. The advised threshold adds that time to what the probe allows now."
         ),
     )
     FIELD_IGNORED = (
         "FieldIgnored",
         "{field} does not apply to the service: {advice}",
-        "The field [applies to the Supervisor](pod-fields.md). Remove it.",
+        "The field [applies to the Supervisor](what-is-injected.md#fields-that-behave-differently). Remove it.",
     )
     SUPERVISOR_BEHIND_PROXY = (
         "SupervisorBehindProxy",

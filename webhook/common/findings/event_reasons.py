@@ -119,7 +119,7 @@ class EventReason(FindingKind, Enum):
         "ChannelNotFollowed",
         Severity.ERROR,
         "A workload cannot follow its channel.",
-        f"The Event says why. See {DOCS_URL}/follow-a-channel.md#see-what-follows-a-channel",
+        f"The Event says why. See {DOCS_URL}/releases.md#see-what-follows-a-channel",
     )
     CA_CREATED = ("CaCreated", Severity.NOTE, "The controller has created a CA.", "")
     CA_PUBLISHED = ("CaPublished", Severity.NOTE, "The next CA is added to the caBundles.", "")

@@ -4,7 +4,7 @@ from webhook import REPOSITORY
 from webhook.common.findings.model import FindingKind
 
 DOCS_URL = f"{REPOSITORY}/blob/main/docs"
-MOVE_TO_VOLUME = f"{DOCS_URL}/move-data-to-a-volume.md"
+MOVE_TO_VOLUME = f"{DOCS_URL}/data-volumes.md#move-data-to-a-volume"
 
 
 def reference_link(kind: FindingKind) -> str:

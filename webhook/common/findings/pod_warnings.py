@@ -52,7 +52,7 @@ class PodWarning(WarningKind, Enum):
     UPDATES_IN_PLACE = (
         "UpdatesInPlace",
         "habitat.sh/update-strategy: {strategy} changes packages in running pods",
-        "To replace pods instead, [follow a channel](follow-a-channel.md).",
+        "To replace pods instead, [follow a channel](releases.md#follow-a-builder-channel).",
     )
     SUPERVISOR_UPDATES_ITSELF = (
         "SupervisorUpdatesItself",
@@ -145,18 +145,18 @@ class PodWarning(WarningKind, Enum):
     LEADER_RESUMES = (
         "LeaderResumes",
         "a leader that restarts can erase newer data: {cure}",
-        "See [Restarts of the container](container-restarts.md).",
+        "See [Restarts of the container](leader-packages.md#restarts-of-the-container).",
     )
     RESTART_UNPROTECTED = (
         "RestartUnprotected",
         "a member that restarts while no controller runs can erase the data: mount a Memory emptyDir at /dev/shm",
-        "See [Restarts of the container](container-restarts.md).",
+        "See [Restarts of the container](leader-packages.md#restarts-of-the-container).",
     )
     CANNOT_WAIT_FOR_RING = (
         "CannotWaitForRing",
         "habitat.sh/wait-for-ring has no effect: {obstacle}",
         (
-            "A pod cannot [wait for its ring](applied-configuration.md#wait-for-the-ring) if the ring is external, the "
+            "A pod cannot [wait for its ring](configuration.md#wait-for-the-ring) if the ring is external, the "
             "gateway is off or needs client certificates, `/hab/sup` is persistent, or `explain` shows no shell."
         ),
     )
@@ -187,7 +187,7 @@ class PodWarning(WarningKind, Enum):
     SECOND_SUPERVISOR = (
         "SecondSupervisor",
         "container {container} seems to run a Supervisor, too, and is not injected: move it to a pod of its own",
-        "A log shipper can stay [without its Supervisor](move-from-vms-or-compose.md#what-does-not-fit).",
+        "A log shipper can stay [without its Supervisor](move-in.md#what-does-not-fit).",
     )
     PACKAGES_HIDDEN = "PackagesHidden", "a volume at {path} hides the image's own packages"
     OLD_PEERS_KEPT = (
@@ -227,7 +227,7 @@ class PodWarning(WarningKind, Enum):
     OWN_PROBE_FAILS = (
         "OwnProbeFails",
         "the container's {probe} {failure}",
-        "Correct the probe, or remove it to get [the injected one](probes.md).",
+        "Correct the probe, or remove it to get [the injected one](start-and-stop.md#probes-and-readiness).",
     )
     EARLY_LIVENESS_PROBE = (
         "EarlyLivenessProbe",
@@ -250,7 +250,7 @@ class PodWarning(WarningKind, Enum):
     STOP_TIME_SHORT = (
         "StopTimeShort",
         "the service gets only {seconds} s to stop: {cure}",
-        "See [Stopping](stopping.md).",
+        "See [Stopping](start-and-stop.md#stopping-a-pod).",
     )
     HANDOVER_TIME_SHORT = "HandoverTimeShort", "a leader needs {seconds} s to hand over, or it can lose writes: {cure}"
 

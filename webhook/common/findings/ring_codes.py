@@ -21,9 +21,9 @@ SLOW_START_ADVICE = (
 _CLOSE_GATEWAY = f"{DOCS_URL}/security.md#close-the-gateway"
 _SUPPLY_EXPORTS = f"{DOCS_URL}/binds.md#supply-exports"
 _OLD_RINGS = f"{DOCS_URL}/rings.md#old-rings"
-_REPLICATION = f"{DOCS_URL}/replication.md#check-replication"
+_REPLICATION = f"{DOCS_URL}/leader-packages.md#check-replication"
 _MAINTENANCE = f"{DOCS_URL}/node-maintenance.md"
-_LOSES_DATA = f"That loses all data that is not on claims. See {DOCS_URL}/ring-keys.md#rings-without-a-key"
+_LOSES_DATA = f"That loses all data that is not on claims. See {DOCS_URL}/security.md#rings-without-a-key"
 _IF_STATELESS = 'If the group keeps no data, set habitat.sh/stateless: "true", which turns off the protection of data.'
 
 
@@ -96,7 +96,7 @@ class RingCode(FindingKind, Enum):
         "A Service selects a Deployment and a StatefulSet of one name, so each client gets only a part of the data.",
         (
             "If you need the Deployment's data, scale the StatefulSet to 0, and follow "
-            f"{MOVE_TO_VOLUME}#if-both-already-run. Otherwise, delete the Deployment."
+            f"{DOCS_URL}/data-volumes.md#if-both-already-run. Otherwise, delete the Deployment."
         ),
     )
     SERVICE_MAY_SPLIT_DATA = (
@@ -544,7 +544,7 @@ class RingCode(FindingKind, Enum):
         "Redis has a persistent volume, but saves only snapshots there, so a power failure loses its recent writes.",
         (
             "Convert the data before you turn on appendonly, because that setting alone erases it: "
-            f"{DOCS_URL}/image-from-a-package.md#keep-the-writes-of-redis"
+            f"{DOCS_URL}/redis.md#keep-the-writes-of-redis"
         ),
         Trait.STATUS_ONLY,
     )
@@ -689,7 +689,7 @@ class RingCode(FindingKind, Enum):
         "Applied values and uploaded files override the manifest, and end with the ring's last pod.",
         (
             "To keep them, move values to habitat.sh/config-map or habitat.sh/config-secret, and files to "
-            f"habitat.sh/files-secret: {DOCS_URL}/applied-configuration.md#move-them-into-the-manifest"
+            f"habitat.sh/files-secret: {DOCS_URL}/configuration.md#move-them-into-the-manifest"
         ),
         Trait.STATUS_ONLY | Trait.REPLACES_PODS,
     )
@@ -703,7 +703,7 @@ class RingCode(FindingKind, Enum):
         (
             "Restart the workload. Its new pods start with the values, unless habitat.sh/wait-for-ring is false. If "
             "that rollout would stop all pods of the ring at once, move the values into the manifest instead: "
-            f"{DOCS_URL}/applied-configuration.md#if-a-pod-does-not-wait"
+            f"{DOCS_URL}/configuration.md#if-a-pod-does-not-wait"
         ),
         Trait.STATUS_ONLY | Trait.REPLACES_PODS,
     )
@@ -784,7 +784,7 @@ class RingCode(FindingKind, Enum):
         (
             f"{WITHOUT_KEY} For a managed key, add the ring's name to the Helm value rings.adoptKeys. For your own "
             "key, name its Secret in habitat.sh/ring-key, and let the controller read it. See "
-            f"{DOCS_URL}/ring-keys.md#use-your-own-key"
+            f"{DOCS_URL}/security.md#use-your-own-key"
         ),
         Trait.STATUS_ONLY,
     )

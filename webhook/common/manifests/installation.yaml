@@ -952,7 +952,7 @@ webhooks:
           has(object.template.metadata) && has(object.template.metadata.annotations) &&
           object.template.metadata.annotations.exists(name, name.startsWith('habitat.sh/'))
 
-  # Makes the rollout of a StatefulSet replace one member of a leader group at a time (docs/handovers.md).
+  # Makes the rollout of a StatefulSet replace one member of a leader group at a time (docs/leaders.md#rollouts-and-switchovers).
   - name: rollout.habitat.sh
     admissionReviewVersions: [v1]
     clientConfig:

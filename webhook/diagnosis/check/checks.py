@@ -260,7 +260,7 @@ def call(snapshot: ClusterSnapshot) -> CheckResult:
             return failed(
                 f"the API server reached a kubelet instead of the webhook: {message}",
                 "On Fargate, the kubelet takes port 10250 of each pod. Set the Helm value serve.port to 8443. "
-                f"See {DOCS_URL}/managed-clusters.md#eks",
+                f"See {DOCS_URL}/install.md#eks",
             )
         case DryRunOutcome.CALL_FAILED:
             return failed(f"the API server could not call the webhook: {message}")

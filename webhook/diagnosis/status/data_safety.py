@@ -158,7 +158,7 @@ def _check_appointment(group: DataGroup, pod: RingPod, _guards: Safeguards) -> I
     if not pod.controller_picks_leader:
         yield RingCode.UNSAFE_FAILOVER, message, f"{_BACK_UP} remove {PREFIX}leader-appointment."
     elif pod.ring is None and not pod.ring_label:
-        link = f"{DOCS_URL}/move-one-service-at-a-time.md"
+        link = f"{DOCS_URL}/move-in.md#move-one-service-at-a-time"
         yield RingCode.UNSAFE_FAILOVER, message, f"Copy the data to a group in a ring of the controller: {link}"
 
 

@@ -26,7 +26,7 @@ _NO_SHELL = (
 Fields = Mapping[str, Any]
 
 
-LINK = f"{DOCS_URL}/managed-clusters.md#nodes-of-several-architectures"
+LINK = f"{DOCS_URL}/install.md#nodes-of-several-architectures"
 ADVICE = (
     "The image is built for another architecture than the pod's node has, or it starts a script without a #! line. "
     f"For an amd64 image on another node, add nodeSelector: {{kubernetes.io/arch: amd64}} to the pod template, which "

@@ -85,7 +85,8 @@ def _leader_problems(description: Description, workload: WorkloadOptions, existi
         yield (
             "a rollout or a drain could lose all data of this group, because a new pod would be Ready before it has "
             "copied the data. Add --ready-command with a command that succeeds only when the pod has caught up with "
-            f"the leader, such as the package's health-check hook if that checks it{way} ({DOCS_URL}/replication.md)"
+            f"the leader, such as the package's health-check hook if that checks it{way} "
+            f"({DOCS_URL}/leader-packages.md#check-replication)"
         )
 
 

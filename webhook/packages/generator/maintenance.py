@@ -26,7 +26,7 @@ RESTART_DELAY_VERSION = "1.6.491"
 _OUTDATED_COMMANDS = (646078465, 1838725929)
 """The checksums of Redis's readiness command in 0.11.0, without its timer, and with it. An edited one is the user's."""
 
-_FENCING_URL = f"{DOCS_URL}/leaders.md#services-that-fence-themselves"
+_FENCING_URL = f"{DOCS_URL}/leader-packages.md#services-that-fence-themselves"
 
 
 def with_maintenance(workload: WorkloadOptions, flags: WorkloadOptions, existing: Existing) -> WorkloadOptions:

@@ -126,7 +126,8 @@ def _volume_notes(workload: WorkloadOptions, existing: Existing) -> Iterator[str
     if size and parse_quantity(workload.storage) > parse_quantity(size):
         yield (
             f"the StatefulSet {workload.name} has volumes of {size}, and kubectl cannot change that. Enlarge its "
-            f"claims, delete it with --cascade=orphan, and then apply this manifest ({DOCS_URL}/grow-a-volume.md)"
+            f"claims, delete it with --cascade=orphan, and then apply this manifest "
+            f"({DOCS_URL}/data-volumes.md#grow-a-volume)"
         )
     elif size and parse_quantity(workload.storage) < parse_quantity(size):
         yield f"the volumes of {workload.name} cannot shrink, so kubectl refuses this manifest: use --storage {size}"

@@ -182,7 +182,7 @@ def missing_key_note(ring: Ring, namespace: str, revision: str) -> str:
         f"{revision} cannot be derived again, because it comes from an earlier version or from another master key. "
         f"Create the Secret again: its key {DATA_KEY} is the variable HAB_RING_KEY of a running pod. Or move the "
         f"workloads to a ring with another name, which gets a new key. That loses all data that is not on claims. "
-        f"See {DOCS_URL}/ring-keys.md#rotate-a-key"
+        f"See {DOCS_URL}/security.md#rotate-a-key"
     )
 
 

@@ -209,7 +209,7 @@ def parse_reported_state(response: Any, focus: Focus = NO_FOCUS) -> ReportedStat
         state = _HEALTH.get(_text(health.get(member_id)))
         address = _address(entry) if isinstance(entry, dict) else ""
         if state and address and len(member_id) <= _MAX_ID_LENGTH:
-            members[member_id] = MembershipEntry(address, _number(entry.get("incarnation")), state)
+            members[member_id] = MembershipEntry(address, unsigned(entry.get("incarnation")), state)
     elections, groups, services = {}, {}, mapping(mapping(response, "service"), "list")
     for group, entry in listed_elections.items():
         election = mapping(entry, "election") if isinstance(entry, dict) else {}
@@ -217,8 +217,8 @@ def parse_reported_state(response: Any, focus: Focus = NO_FOCUS) -> ReportedStat
         if isinstance(candidate, str) and len(candidate) <= _MAX_ID_LENGTH and len(group) <= _MAX_NAME_LENGTH:
             finished = election.get("status") == "Finished"
             name = sys.intern(group.partition("@")[0])
-            term = min(_number(election.get("term")), _MAX_TERM)
-            elections[name] = Election(group, term, candidate, finished, _number(election.get("suitability")))
+            term = min(unsigned(election.get("term")), _MAX_TERM)
+            elections[name] = Election(group, term, candidate, finished, unsigned(election.get("suitability")))
             groups[name] = frozenset(member_id for member_id in mapping(services, group) if member_id in members)
     rumors = parse_groups(services, focus.groups, focus.member_id, members)
     alive = {member_id for member_id, entry in members.items() if entry.is_alive}
@@ -258,7 +258,7 @@ def _process(service: Mapping[str, Any]) -> Process | None:
     if "last_process_state" not in service:
         return None
     process, has_ended_before = mapping(service, "process"), bool(service["last_process_state"])
-    return Process(_number(process.get("pid")) or None, _number(process.get("state_entered")), has_ended_before)
+    return Process(unsigned(process.get("pid")) or None, unsigned(process.get("state_entered")), has_ended_before)
 
 
 def parse_position(health: Any) -> Position | None:
@@ -275,7 +275,7 @@ def parse_position(health: Any) -> Position | None:
 def _crashes(service: Mapping[str, Any]) -> Crashes | None:
     last = mapping(service, "last_process_state")
     hook = FAILED_HOOKS.get(_text(last.get("termination_reason")))
-    return Crashes(_number(service.get("restart_count")), hook, _number(last.get("terminated_at"))) if hook else None
+    return Crashes(unsigned(service.get("restart_count")), hook, unsigned(last.get("terminated_at"))) if hook else None
 
 
 def parse_identity_from_census(census: Any) -> SupervisorIdentity | None:
@@ -287,7 +287,7 @@ def parse_identity_from_census(census: Any) -> SupervisorIdentity | None:
 
 
 def _address(entry: Mapping[str, Any]) -> str:
-    address, port = _text(entry.get("address")), _number(entry.get("gossip_port"))
+    address, port = _text(entry.get("address")), unsigned(entry.get("gossip_port"))
     return address if port == GOSSIP_PORT or not address else f"{address}:{port}"
 
 
@@ -295,7 +295,7 @@ def _text(value: Any) -> str:
     return value if isinstance(value, str) and len(value) <= _MAX_ID_LENGTH else ""
 
 
-def _number(value: Any) -> int:
+def unsigned(value: Any) -> int:
     return value if isinstance(value, int) and 0 <= value < 1 << 64 else 0
 
 

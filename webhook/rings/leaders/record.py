@@ -15,6 +15,7 @@ import orjson
 from webhook.common.objects.raw import mapping, sequence
 from webhook.rings.core.pods import RingPod
 from webhook.rings.core.service import LEADER_RECORDS_LENGTH
+from webhook.rings.gossip.reported import unsigned
 
 FORMAT = 1
 
@@ -331,14 +332,14 @@ def _read_record(fields: Mapping[str, Any]) -> Record:
         behind=copies("behind"),
         followers=_read_choice(fields.get("followers"), Followers.UNKNOWN),
         has_positions=fields.get("positions") is True,
-        term=_read_number(fields.get("term")),
-        voters=_read_number(fields.get("voters")),
+        term=unsigned(fields.get("term")),
+        voters=unsigned(fields.get("voters")),
         phase=_read_choice(fields.get("phase"), Phase.HELD),
         obstacle=_read_choice(fields.get("obstacle"), Obstacle.NONE),
-        changing_since=_read_number(fields.get("changingSince")),
-        data_lost_at=_read_number(fields.get("dataLostAt")),
-        unverified_at=_read_number(fields.get("unverifiedAt")),
-        epoch=_read_number(fields.get("epoch")),
+        changing_since=unsigned(fields.get("changingSince")),
+        data_lost_at=unsigned(fields.get("dataLostAt")),
+        unverified_at=unsigned(fields.get("unverifiedAt")),
+        epoch=unsigned(fields.get("epoch")),
         synchronous=fields.get("synchronous") is True,
         min_position=int(_read_text(fields.get("minPosition"), _POSITION) or 0),
         is_fetching=fields.get("fetching") is True,
@@ -361,13 +362,13 @@ def _read_copy(fields: object) -> Copy | None:
         pod=_read_text(fields.get("pod"), _NAME),
         uid=_read_text(fields.get("uid"), _NAME),
         node=_read_text(fields.get("node"), _NAME),
-        started_at=_read_number(fields.get("startedAt")),
+        started_at=unsigned(fields.get("startedAt")),
         member_id=_read_text(fields.get("member"), _MEMBER_ID),
         on_volume=fields.get("onVolume") is True,
         claim=_read_text(fields.get("claim"), _NAME),
-        crashed_at=_read_number(fields.get("crashedAt")),
-        since=_read_number(fields.get("since")),
-        epoch=_read_number(fields.get("epoch")),
+        crashed_at=unsigned(fields.get("crashedAt")),
+        since=unsigned(fields.get("since")),
+        epoch=unsigned(fields.get("epoch")),
         fencing=fields.get("fencing") is True,
     )
     return copy if copy.namespace and copy.pod and copy.uid else None
@@ -380,10 +381,6 @@ def _read_text(value: object, pattern: re.Pattern[str]) -> str:
 def _read_texts(values: object, pattern: re.Pattern[str]) -> tuple[str, ...]:
     listed = values[:MAX_COPIES] if isinstance(values, list) else []
     return tuple(filter(None, (_read_text(value, pattern) for value in listed)))
-
-
-def _read_number(value: object) -> int:
-    return value if isinstance(value, int) and 0 <= value < 1 << 64 else 0
 
 
 def _read_choice[E: StrEnum](value: object, default: E) -> E:

@@ -187,7 +187,7 @@ def test_annotation_belongs_on_the_workload_and_not_on_its_pods() -> None:
 def test_page_shows_what_the_command_says(
     builder: FakeBuilder, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    page = (DOCS / "follow-a-channel.md").read_text()
+    page = (DOCS / "releases.md").read_text()
     example, *_ = re.findall(r"```yaml\n(.*?)```", page, re.DOTALL)
     monkeypatch.chdir(tmp_path)
     Path("manifests").mkdir()

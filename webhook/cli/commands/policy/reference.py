@@ -1,7 +1,6 @@
 """`habitat-webhook policy reference`: print the reference of the policy file."""
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
 from enum import Enum
 from typing import Any
 
@@ -27,9 +26,6 @@ Examples:
 
 
 SCHEMA_URL = f"{REPOSITORY.replace('//github.com', '//raw.githubusercontent.com')}/main/deploy/policy.schema.json"
-
-REFUSED = "refused"
-"""A container that contradicts a forced value is not changed, so the pod is refused."""
 
 
 @click.command(cls=Command, epilog=_EPILOG)
@@ -61,13 +57,11 @@ def _heading(title: str, *, anchor: str) -> list[str]:
 def _precedence() -> Iterator[str]:
     yield "The first source in this table that sets a value wins."
     yield ""
-    conflicts, rows = list(precedence_rows()), []
-    for level in Level:
-        own_conflicts = [conflict for conflict in conflicts if conflict.stronger is level]
-        overridden = [conflict.weaker.title for conflict in own_conflicts if conflict.result != REFUSED]
-        refused = [conflict.weaker.title for conflict in own_conflicts if conflict.result == REFUSED]
-        text = ", ".join(overridden) + "".join(f"; a {title} with another value is refused" for title in refused)
-        rows.append((level.title, level.written_as, text))
+    levels, rows = list(Level), []
+    for index, level in enumerate(levels):
+        text = ", ".join(weaker.title for weaker in levels[index + 1 :] if (level, weaker) != REFUSED)
+        refusal = f"; a {REFUSED[1].title} with another value is refused" if level is REFUSED[0] else ""
+        rows.append((level.title, level.written_as, text + refusal))
     yield from markdown_table(("source", "written as", "overrides"), rows)
 
 
@@ -134,19 +128,5 @@ class Level(Enum):
         return self.value[1]
 
 
-@dataclass(frozen=True, slots=True)
-class Row:
-    """Two sources with different values for one option. `result` is the title of the winner, or REFUSED."""
-
-    stronger: Level
-    weaker: Level
-    result: str
-
-
-def precedence_rows() -> Iterator[Row]:
-    """Yield every pair of sources."""
-    levels = list(Level)
-    for index, stronger in enumerate(levels):
-        for weaker in levels[index + 1 :]:
-            refused = (stronger, weaker) == (Level.FORCE, Level.CONTAINER)
-            yield Row(stronger, weaker, REFUSED if refused else stronger.title)
+REFUSED = Level.FORCE, Level.CONTAINER
+"""A container that contradicts a forced value is not changed, so the pod is refused."""

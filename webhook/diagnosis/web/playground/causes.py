@@ -106,7 +106,7 @@ _RESTARTS = InjectionCause(
     "Restarts of the container",
     "Needed in a leader group with data.",
     "A script lets a restarted container join its ring as a new member, so that it does not lead without the data.",
-    "container-restarts.md",
+    "leader-packages.md#restarts-of-the-container",
 )
 _LAUNCH = InjectionCause(
     "Launch script",
@@ -143,13 +143,13 @@ _STARTUP = InjectionCause(
     "Startup probe",
     "The default. habitat.sh/ready-port changes it.",
     "The pod is not Ready before its service has started and listens on the ports that the container declares.",
-    "probes.md",
+    "start-and-stop.md#probes-and-readiness",
 )
 _PRE_STOP = InjectionCause(
     "Graceful shutdown",
     "The default. habitat.sh/pre-stop-sleep changes it.",
     "The service keeps running for a moment after the pod is deleted, until no new request reaches it.",
-    "stopping.md",
+    "start-and-stop.md#stopping-a-pod",
 )
 _DEFAULTS = {
     "startupProbe": _STARTUP,

@@ -19,7 +19,7 @@ from webhook.rings.observation.container_state import Stall
 _RESTORE_URL = f"{DOCS_URL}/runbook.md#restore-a-namespace-with-velero"
 _IDLE_FOLLOWERS_ADVICE = (
     "No follower has been Ready yet. If the group keeps no data, and they never are, see "
-    f"{DOCS_URL}/replication.md#declare-passive-followers for what to do."
+    f"{DOCS_URL}/leader-packages.md#declare-passive-followers for what to do."
 )
 _PLANNED_ADVICE = (
     "The leader's pod was deleted, as in a drain or a rollout, and pods are slow or starting. The group "
