@@ -32,7 +32,7 @@ jobs:
         with:
           python-version: "3.14"
       - name: Install habitat-webhook
-        run: pipx install --python python3.14 git+https://github.com/habitat-webhook/habitat-webhook@v0.11.0
+        run: pipx install --python python3.14 git+https://github.com/habitat-webhook/habitat-webhook@v0.12.0
       # An error, such as a package that Builder does not have, does not stop the updates of the other packages.
       - name: Update the tags
         id: update

@@ -86,6 +86,15 @@ def _reasons() -> str:
     return _table(("code", "meaning", "what to do"), rows)
 
 
+def _events() -> str:
+    """Return the reasons of Events. A code that an earlier table has, too, keeps its anchor there."""
+    anchored = {kind.code for kind in (*Reason, *Cause)}
+    rows = (
+        (f"`{k.code}`" if k.code in anchored else _anchored(k.code), *_row(k, k.event_type)[1:]) for k in EventReason
+    )
+    return _table(("reason", "type", "meaning", "what to do"), rows)
+
+
 def _findings_page() -> str:
     return _page(
         "Reason codes and findings",
@@ -108,7 +117,7 @@ def _findings_page() -> str:
         _findings(CertificateCode),
         "## Events",
         "All other [Events](troubleshooting.md#events) have the code of a finding.",
-        _table(("reason", "type", "meaning", "what to do"), (_row(kind, kind.event_type) for kind in EventReason)),
+        _events(),
     )
 
 

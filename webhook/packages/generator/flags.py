@@ -81,16 +81,13 @@ def parse_secret_settings(texts: tuple[str, ...]) -> tuple[SecretSetting, ...]:
     settings: dict[str, SecretSetting] = {}
     for text in texts:
         setting = SecretSetting(*match.groups()) if (match := _SECRET_SETTING.fullmatch(text)) else None
-        if not setting or OBJECT.describe_problem(setting.secret) or SETTING_FROM_ENV.describe_problem(_entry(setting)):
+        entry = f"{setting.path}={setting.variable}" if setting else ""
+        if not setting or OBJECT.describe_problem(setting.secret) or SETTING_FROM_ENV.describe_problem(entry):
             raise ValueError("expected SETTING=SECRET/KEY, such as database.password=orders/password")
         if other := settings.get(setting.variable):
             raise ValueError(f"{other.path} and {setting.path} would share the variable {setting.variable}; remove one")
         settings[setting.variable] = setting
     return tuple(settings.values())
-
-
-def _entry(setting: SecretSetting) -> str:
-    return f"{setting.path}={setting.variable}"
 
 
 def check_stateful_set_name(name: str) -> None:

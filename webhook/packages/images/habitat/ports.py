@@ -140,16 +140,13 @@ def loopback_peers(config: Config, ports: Sequence[Port]) -> Iterator[str]:
     """Yield each setting that seems to name another service on loopback: a host with a port that is not declared."""
     settings, own = dict(_flatten(config)), {port.number for port in ports}
     listeners = {path for path, _ in loopback_settings(config, ports)}
-    numbers = {_listener_name(path): port_number(str(value)) for path, value in settings.items() if _is_port(path)}
+    port_paths = (path for path in settings if split_words(path)[-1:] == ["port"])
+    numbers = {_listener_name(path): port_number(str(settings[path])) for path in port_paths}
     for path, value in settings.items():
         if path not in listeners and (address := _LOOPBACK.fullmatch(str(value))):
             number = port_number((address["port"] or ":")[1:]) or numbers.get(_listener_name(path))
             if number and number not in own:
                 yield path
-
-
-def _is_port(path: str) -> bool:
-    return split_words(path)[-1:] == ["port"]
 
 
 def _listener_name(path: str) -> tuple[str, ...]:
