@@ -22,7 +22,7 @@ SUBJECTS = {
     "clustered-services.md": "a service that clusters itself",
     "data-volumes.md#keep-the-folder-var": "--keep-var",
     "hardened-pods.md": "run without root",
-    "move-in.md": "move from virtual machines",
+    "move-in.md": "migrate from virtual machines",
     "node-maintenance.md": "drain and upgrade nodes",
     "operate-clusters.md": "operate etcd",
     "upgrade-uninstall.md": "upgrade, roll back, or uninstall",

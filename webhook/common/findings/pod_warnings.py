@@ -250,7 +250,7 @@ class PodWarning(WarningKind, Enum):
     STOP_TIME_SHORT = (
         "StopTimeShort",
         "the service gets only {seconds} s to stop: {cure}",
-        "See [Stopping](start-and-stop.md#stopping-a-pod).",
+        "See [Stopping a pod](start-and-stop.md#stopping-a-pod).",
     )
     HANDOVER_TIME_SHORT = "HandoverTimeShort", "a leader needs {seconds} s to hand over, or it can lose writes: {cure}"
 
