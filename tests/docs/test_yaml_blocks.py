@@ -26,6 +26,7 @@ def blocks(pages) -> dict[str, str]:
 
 
 BLOCKS, OTHER_BLOCKS = blocks(PAGES), blocks(sorted({page.name for page in DOCS.glob("*.md")} - {*PAGES}))
+VOLUMES = {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]}
 HELM_VALUES = parse((CHART / "values.yaml").read_text())[0].keys()
 
 
@@ -41,9 +42,8 @@ def as_object(document: dict) -> dict:
     if "spec" in document:  # This is a patch.
         pod = document["spec"]["template"]["spec"]
         containers = [{"image": "i", **container} for container in pod.get("containers", [{"name": "web"}])]
-        volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]
-        return workload(annotations=SERVICE, pod=pod | {"containers": containers, "volumes": volumes})
-    return with_fields(**document)
+        return workload(annotations=SERVICE, pod=pod | {"containers": containers} | VOLUMES)
+    return with_fields(VOLUMES, **document)
 
 
 @pytest.mark.parametrize("name", OTHER_BLOCKS)
@@ -62,4 +62,5 @@ def test_block_is_accepted(name: str, cluster: Cluster, tmp_path: Path) -> None:
     else:
         objects = [as_object(document) for document in documents]
         text = json.dumps(objects).replace('"namespace": "shop"', '"namespace": "default"')
+        text = text.replace('"CLAIM"', '"data-files-0"')  # The next command of the page replaces it, too.
         assert cluster.objections(*json.loads(text)) == []

@@ -53,9 +53,9 @@ HabitatWebhookPodsWithoutPeers: >-
 HabitatWebhookRingSplit: >-
   Run `status`. Usually, the network [blocks gossip](rings.md#networkpolicies).
 HabitatWebhookNoLeader: >-
-  Run `status`. This alert covers the groups without alerts of their own.
+  Run `status`. This alert covers the groups beyond the limit on series, which get no alerts of their own.
 HabitatWebhookServiceCrashLoop: >-
-  Run `status`. This alert covers the workloads without alerts of their own.
+  Run `status`. This alert covers the workloads beyond the limit on series, which get no alerts of their own.
 HabitatWebhookRingOld: >-
   `status` names the ring, and the workloads that need `discovery: services`. The alert ends when its team [moves to a
   fresh ring](rings.md#old-rings).
