@@ -13,7 +13,6 @@ import yaml
 from testbed.controlplane.client import WaitError
 from testbed.samples.harts import BUSYBOX
 from testbed.services import consumers, upgrade, web
-from testbed.services.databases import lost_writes
 from testbed.services.defaults import plain
 from testbed.services.evidence import GATEWAY_PORT
 from testbed.services.exporter import derived_image
@@ -105,12 +104,7 @@ def _replace_members(group: Group) -> Result:
         for pod in group.pods():
             group.delete_pod(pod)
             group.settle()
-    writes = dict(group.clients)
-    group.judge_recovery(result)
-    address = group.workload.leader().address
-    lost = sum(len(lost_writes(group.database, address, *each)) for each in writes.items())
-    result.lost = result.lost and (result.lost[0], lost)
-    result.require(not lost, "acknowledged writes were lost")
+    group.judge_recovery(result, is_planned=True)
     return result
 
 

@@ -166,8 +166,11 @@ class Group:
             self.clients[key] = traffic
             yield traffic
 
-    def judge_recovery(self, result: Result, *, may_lose_entries: bool = False) -> None:
-        """Require that the group serves again by itself, and that its leader has the writes that it must keep."""
+    def judge_recovery(self, result: Result, *, may_lose_entries: bool = False, is_planned: bool = False) -> None:
+        """Require that the group serves again by itself, and that its leader has the writes that it must keep.
+
+        After a planned change, even an asynchronous group must have each acknowledged write.
+        """
         began, keys, self.keys = time.time(), self.keys, []
         clients, self.clients = self.clients, {}
         try:
@@ -182,7 +185,7 @@ class Group:
         address = self.workload.leader().address
         lost = self.count_lost_entries(keys)
         result.lost = lost, None
-        if self.database.SYNCHRONOUS:
+        if is_planned or self.database.SYNCHRONOUS:
             acknowledged = sum(len(lost_writes(self.database, address, *writes)) for writes in clients.items())
             result.lost = lost, acknowledged
             result.require(not acknowledged, "acknowledged writes were lost")

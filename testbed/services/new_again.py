@@ -81,7 +81,7 @@ def _run_again(package: str, release: str, run: Run) -> None:
         if workload.rolled_out():
             workload.restart()  # The next release of the package would replace the pods, too.
         workload.wait_for_rollout()
-        group.judge_recovery(result)
+        group.judge_recovery(result, is_planned=release == LAST_RELEASE)
     values = {_own_setting(package, pod.address) for pod in group.pods()}
     result.require(values == {_OWN_VALUE}, f"the user's setting is now {sorted(values)}")
     if package == PUBLIC_REDIS and release == LAST_RELEASE:
