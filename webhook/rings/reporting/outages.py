@@ -257,10 +257,13 @@ def _symptoms(
 ) -> Iterator[tuple[Symptom, Sequence[RingPod]]]:
     """Yield what keeps a group from serving at this moment, with the pods of which one has to recover."""
     leader, followers = next(filter(serves_writes, members), None), [p for p in members if not p.leader_label]
-    if not any(pod.ready for pod in members):
+    if not (ready := [pod for pod in members if pod.ready]):
         yield Symptom.NO_READY_POD, members
     if leader is None or may_be_changing_its_role(leader, record, now):
-        yield Symptom.LEADER_NOT_READY, [pod for pod in members if pod.leader_label]
+        # A leader that is the first to recover loses its label until the copies are compared, and the outage goes on.
+        is_resuming = record.obstacle is Obstacle.COMPARING or record.phase is Phase.LEADING
+        is_first = is_resuming and record.leader and [pod.uid for pod in ready] == [record.leader.uid]
+        yield Symptom.LEADER_NOT_READY, [pod for pod in members if pod.leader_label] or (ready if is_first else [])
     elif (record.synchronous or summary.needs_follower) and not any(_may_confirm(p, leader, record) for p in followers):
         yield Symptom.NO_FOLLOWER, followers
 

@@ -188,7 +188,7 @@ def test_page_shows_what_the_command_says(
     builder: FakeBuilder, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     page = (DOCS / "releases.md").read_text()
-    example, *_ = re.findall(r"```yaml\n(.*?)```", page, re.DOTALL)
+    *_, example = re.findall(r"```yaml\n(.*?)```", page, re.DOTALL)
     monkeypatch.chdir(tmp_path)
     Path("manifests").mkdir()
     Path("manifests/web.yaml").write_text(example)
