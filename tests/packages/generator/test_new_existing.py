@@ -247,6 +247,16 @@ def test_user_toml_beside_the_password_of_postgresql_is_mounted(new, api):
     assert "-passwords" not in new(*POSTGRESQL, "--secret=mine").text
 
 
+@pytest.mark.parametrize(("user_toml", "mode"), [("superuser.password = 'a'", "live"), ("max_lag_bytes = 1", None)])
+def test_password_in_user_toml_of_postgresql_reaches_running_members(new, api, user_toml, mode):
+    new(*POSTGRESQL).apply(api)
+    api["secrets/postgresql13-passwords"] = secret({"password": "a", "user.toml": user_toml})
+    for _ in range(2):
+        (printed := new(*POSTGRESQL)).apply(api)
+        assert printed.annotations.get("habitat.sh/config-update") == mode
+        assert printed.text.count("config-update") == bool(mode)
+
+
 def test_workload_in_another_namespace_does_not_matter_with_a_namespace(new, api):
     api["v1/statefulsets"] = [{"metadata": {"name": "redis", "namespace": "other"}}]
     assert all(new(*REDIS, "--namespace=shop").new_defaults)

@@ -49,7 +49,7 @@ from webhook.packages.images.habitat.description import DEFAULT_SHUTDOWN_SECONDS
 from webhook.packages.images.habitat.ports import config_value
 
 _KEPT_OPTIONS = ("gateway-auth", "config-update")
-"""Earlier versions have printed these. Without them, the manifest would replace the pods of a running workload."""
+"""Earlier runs can have printed these. Without them, the manifest would replace the pods of a running workload."""
 
 _TYPES: Mapping[type, str] = {bool: ":boolean", int: ":number", float: ":number"}
 

@@ -133,7 +133,7 @@ def reduce_pod(pod: Mapping[str, Any], injected: InjectedPod | None) -> RingPod:
         node_lost=readiness.node_lost,
         node=sys.intern(_bounded_name(spec.get("nodeName"))),
         peers=_peers(annotations),
-        peers_written_at=_peers_written_at(metadata),
+        peers_written_at=_parse_time(next(_managed_fields(metadata, PEERS_MANAGER), {}).get("time")) or 0.0,
         waits_for_ring=_waits_for_ring(volumes),
         awaited_members=_bounded_annotation(annotations.get(AWAITED_MEMBERS)),
         config=_mounted_config(volumes, annotations, status),
@@ -221,10 +221,6 @@ def _peers(annotations: Mapping[str, Any]) -> tuple[str, ...] | None:
     if text is None:
         return None
     return tuple(text.split("\n")) if text else ()
-
-
-def _peers_written_at(metadata: Mapping[str, Any]) -> float:
-    return _parse_time(next(_managed_fields(metadata, PEERS_MANAGER), {}).get("time")) or 0.0
 
 
 def _waits_for_ring(volumes: Mapping[str, Any]) -> bool:
