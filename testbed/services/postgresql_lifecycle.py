@@ -14,6 +14,7 @@ from testbed.services.clients import http_get
 from testbed.services.evidence import GATEWAY_PORT
 from testbed.services.group import POLL_SECONDS, Group, Setup
 from testbed.services.packages import BINDING_WEB, HTTP_PORT, POSTGRESQL, POSTGRESQL_FOLDER, POSTGRESQL_PORT
+from testbed.services.procedures.setting import reader_for
 from testbed.services.product import tree_of
 from testbed.services.results import Result
 from testbed.services.scenario import Run, Scenario
@@ -120,6 +121,21 @@ def _bind(run: Run) -> None:
     result.require(http_get(pod.address, HTTP_PORT).decode() == postgresql.PASSWORD, "the bind lacks the password")
     result.require(not any(map(_has_open_gateway, [pod, *group.pods()])), "a gateway shows the password")
     run.record(result)
+    run.record(_change_exported_password(run))
+
+
+def _change_exported_password(run: Run) -> Result:
+    """Follow the manual with the password in both keys, and then replace the pods, which must log in to each other."""
+    reader, result = reader_for(run), Result(f"{run.scenario.name}/password")
+    procedure = "passwords.md", "Change the password of PostgreSQL"
+    reader.follow(*procedure, 1)
+    user_toml = f"superuser.password = '{reader.variables['password']}'"
+    patch = json.dumps({"stringData": {"user.toml": user_toml}})
+    run.product.cluster.kubectl("-n", run.namespace, "patch", "secret/postgresql15-passwords", "-p", patch)
+    result.require(reader.follow(*procedure, 2, 3).split()[-1] == "2", "a follower does not replicate")
+    rollout = "kubectl -n shop rollout {} statefulset/postgresql15"
+    reader.run(rollout.format("restart"), rollout.format("status --timeout=5m"))
+    return result
 
 
 def _has_open_gateway(pod: Pod) -> bool:
