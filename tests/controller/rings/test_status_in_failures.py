@@ -173,6 +173,14 @@ def test_group_of_one_gets_no_advice_about_network_policies(start):
     assert advice.endswith("kubectl delete pod web-0 -n apps --force")
 
 
+def test_label_that_is_briefly_missing_is_no_outage_of_a_group_with_passive_followers(start):
+    watched = start(replace(STATEFUL, package=replace(HEALTHY, replicates=False)))
+    watched.run(60)
+    leader = watched.cluster.labeled.stored
+    watched.cluster.server.update(leader, labels={k: v for k, v in leader.labels.items() if k != "habitat.sh/leader"})
+    assert "NotServing" not in watched.codes()
+
+
 def test_crash_loop_of_the_leader_comes_first(start):
     watched = start()
     watched.actions.crash_loop(watched.cluster.labeled, 1000)

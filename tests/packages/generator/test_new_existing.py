@@ -251,10 +251,9 @@ def test_user_toml_beside_the_password_of_postgresql_is_mounted(new, api):
 def test_password_in_user_toml_of_postgresql_reaches_running_members(new, api, user_toml, mode):
     new(*POSTGRESQL).apply(api)
     api["secrets/postgresql13-passwords"] = secret({"password": "a", "user.toml": user_toml})
-    for _ in range(2):
-        (printed := new(*POSTGRESQL)).apply(api)
-        assert printed.annotations.get("habitat.sh/config-update") == mode
-        assert printed.text.count("config-update") == bool(mode)
+    (printed := new(*POSTGRESQL)).apply(api)
+    assert printed.annotations.get("habitat.sh/config-update") == mode
+    assert new(*POSTGRESQL).text == printed.text
 
 
 def test_workload_in_another_namespace_does_not_matter_with_a_namespace(new, api):

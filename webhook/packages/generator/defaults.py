@@ -37,7 +37,7 @@ from webhook.packages.generator.maintenance import has_outdated_command, with_ma
 from webhook.packages.generator.manifest import is_printed_probe
 from webhook.packages.generator.model import FROM_VARIABLE, WorkloadOptions, bind_names, default_name, named_ports
 from webhook.packages.generator.mounts import SHARED_MEMORY_FOLDER, SHARED_MEMORY_VOLUME
-from webhook.packages.generator.passwords import with_passwords
+from webhook.packages.generator.passwords import exports_password, with_passwords
 from webhook.packages.generator.presets import preset_variables, with_presets
 from webhook.packages.generator.resources import choose_resources
 from webhook.packages.generator.setting_paths import Settings, split_path
@@ -103,6 +103,7 @@ def complete(
             name: running.option(name.removeprefix(PREFIX)) or value
             for name, value in shape_annotations(description, workload, running).items()
         }
+        | ({PREFIX + "config-update": "live"} if exports_password(workload) else {})
         | {PREFIX + name: value for name in _KEPT_OPTIONS if (value := running.option(name))},
         resources=choose_resources(description, workload, existing),
         shutdown_timeout=_shutdown_timeout(description, workload, existing),

@@ -55,6 +55,12 @@ def with_passwords(description: Description, workload: WorkloadOptions, existing
     return replace(workload, secret_values=values, secret_type=secret_type, user_toml=source.get(USER_TOML, ""))
 
 
+def exports_password(workload: WorkloadOptions) -> bool:
+    """Return whether user.toml overrides the file from which the members of a leader group read their password."""
+    paths = {split_path(path) for each in workload.setup.passwords if each.folder for path in each.settings}
+    return workload.leader and not paths.isdisjoint(parse_settings(workload.user_toml))
+
+
 def _check_password_volumes(workload: WorkloadOptions, running: StoredWorkload) -> None:
     """Raise CommandError if --secret would replace a password whose source this command cannot read."""
     for password in workload.setup.passwords if workload.own_secret else ():

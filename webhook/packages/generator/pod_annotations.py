@@ -18,14 +18,13 @@ from webhook.packages.generator.maintenance import (
     RESTART_DELAY_VERSION,
 )
 from webhook.packages.generator.model import WorkloadOptions, bind_names, bind_placeholders, required_port
-from webhook.packages.generator.setting_paths import parse_settings, split_path
+from webhook.packages.generator.passwords import exports_password
 from webhook.packages.images.habitat.description import Description
 from webhook.packages.images.naming import default_repository
 
 MAX_COMMENT_WIDTH = 110
 _MAX_DEFAULT_CONFIG_LINES = 20
 _LEADER_SHUTDOWN_SECONDS = 60
-_CONFIG_UPDATE = "habitat.sh/config-update"
 _GROUP_BIND_COMMENT = "# NAME:SERVICE.GROUP binds to each member of a service group instead, such as redis.default."
 
 
@@ -134,12 +133,9 @@ def _config(description: Description, workload: WorkloadOptions) -> Iterator[str
             yield f"habitat.sh/{name}: {render_scalar(source)}"
     if workload.config_from_env:
         yield from entry_lines("habitat.sh/config-from-env", workload.config_from_env, 0)
-    passwords = workload.setup.passwords if workload.leader and workload.config_secret else ()
-    paths = {split_path(path) for password in passwords for path in password.settings}
-    if any(password.is_in_user_toml for password in passwords):
+    is_in_file = workload.config_secret and any(password.is_in_user_toml for password in workload.setup.passwords)
+    if (workload.leader and is_in_file) or exports_password(workload):
         yield "# Change the password only with habitat.sh/config-update: live, because all members need the same one."
-    elif paths & parse_settings(workload.user_toml).keys() and _CONFIG_UPDATE not in workload.plan_annotations:
-        yield f"{_CONFIG_UPDATE}: live  # all members need the same password, so a rollout cannot change it"
     yield from (f"# {setting.path}: {setting.reason}." for setting in workload.added_settings)
     if workload.config:
         yield from entry_lines("habitat.sh/config", workload.config, 0)

@@ -73,7 +73,8 @@ class Outage:
         names = join_names(sorted(short_name(pod, namespace) for pod in self.pods))
         cause = f"{self.symptom.clause}: {names}"
         if self.symptom is Symptom.LEADER_NOT_READY and self.pods[0].ready:
-            cause = f"its leader has only just been appointed: {names}"
+            state = "has only just been appointed" if self.pods[0].leader_label else "does not have its label"
+            cause = f"its leader {state}: {names}"
         if self.symptom is Symptom.NO_FOLLOWER and self.pods[0].leader_label:
             setting = "synchronous replication" if self.synchronous else f"{FOLLOWERS_SETTING} in its configuration"
             cause = f"its writes wait for a follower, and {names} is its only pod. Add pods, or turn off {setting}"
@@ -262,8 +263,9 @@ def _symptoms(
     if leader is None or may_be_changing_its_role(leader, record, now):
         # A leader that is the first to recover loses its label until the copies are compared, and the outage goes on.
         is_resuming = record.obstacle is Obstacle.COMPARING or record.phase is Phase.LEADING
-        is_first = is_resuming and record.leader and [pod.uid for pod in ready] == [record.leader.uid]
-        yield Symptom.LEADER_NOT_READY, [pod for pod in members if pod.leader_label] or (ready if is_first else [])
+        is_first = record.leader and [pod.uid for pod in ready] == [record.leader.uid]
+        goes_on = is_resuming and is_first and 0 < record.changing_since <= now - RECOVERY_SECONDS
+        yield Symptom.LEADER_NOT_READY, [pod for pod in members if pod.leader_label] or (ready if goes_on else [])
     elif (record.synchronous or summary.needs_follower) and not any(_may_confirm(p, leader, record) for p in followers):
         yield Symptom.NO_FOLLOWER, followers
 
