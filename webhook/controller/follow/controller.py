@@ -328,9 +328,9 @@ class ClientCache:
         settings, now = self._settings, time.monotonic()
         if now < self._expires_at:
             return
-        http = self._http_client()
+        http, path = self._http_client(), settings.follow_token_file
         builder = self._try_read(
-            "follow_token_file", lambda: self._builder_client(http, _read_token(settings.follow_token_file))
+            "follow_token_file", lambda: self._builder_client(http, Path(path).read_text().strip() if path else "")
         )
         self._builder = builder or self._builder_client(http, "")
         names = settings.registries()
@@ -374,7 +374,3 @@ class ClientCache:
             file = getattr(self._settings, setting)
             self._log("warning", f"the file of {flag(setting)} cannot be used", file=file, error=reason)
             return None
-
-
-def _read_token(path: str) -> str:
-    return Path(path).read_text().strip() if path else ""
