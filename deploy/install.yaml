@@ -235,7 +235,7 @@ rules:
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [get, list, watch]
-  # To create ring keys and gateway tokens. A create with dryRun=All tells whether one exists, without permission to read it.
+  # To create ring keys and gateway tokens. To check whether a Secret exists, the controller sends a dry run, which needs no read permission.
   - apiGroups: [""]
     resources: [secrets]
     verbs: [create]

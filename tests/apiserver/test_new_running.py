@@ -280,8 +280,8 @@ def test_selector_label_of_a_manifest_follows_a_switch_and_other_labels_stay_out
 
 
 def test_notes_are_true_after_each_step_of_a_blue_green_release(owner):
-    page = (Path(__file__).parents[2] / "docs/releases.md").read_text()
-    blue = re.findall(r"(?s)```yaml\n(.*?)```", page)[0]
+    root = Path(__file__).parents[2]
+    page, blue = ((root / path).read_text() for path in ("docs/releases.md", "deploy/examples/integrations/blue.yaml"))
     owner.send(parse_yaml_stream(blue) + parse_yaml_stream(blue.replace("blue", "green")))
     steps = re.findall(r"`kubectl ((?:expose deployment web-blue|set selector) .*?)`", page)
     assert len(steps) == 4
