@@ -87,7 +87,7 @@ values. With `watchNamespaces` and `certificates.mode=certManager`, none of them
 | KSV-0056, HIGH | writes to Services | The policy admits only the headless Services of rings. | nothing |
 | KSV-0048, MEDIUM | `patch` on pods | The policy admits only our own annotations and labels, on injected pods. | nothing |
 | KSV-0049, MEDIUM | `patch` on ConfigMaps | It names only our own list of rings without a key. | nothing |
-| KSV-0113, MEDIUM | Secrets in one namespace | These are our certificates and the master key, and with `watchNamespaces` also the first two rows. | nothing |
+| KSV-0113, MEDIUM | Secrets in one namespace | These Secrets hold our certificates and the master key. With `watchNamespaces`, this finding also covers the permissions of the first two rows. | nothing |
 | KSV-0011, LOW | no limit on CPU | Throttling would delay the creation of pods, and failovers. | `serve.resources` and `controller.resources` |
 | KSV-0040, LOW | no quota for CPU and memory | The chart leaves such a quota to you. | your own ResourceQuota |
 """  # noqa: E501 - Each row of a table is one line.
