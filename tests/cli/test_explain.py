@@ -302,6 +302,7 @@ def test_explain_knows_every_code_that_the_manual_names() -> None:
     of_kubernetes |= {"OnFailure", "OrderedReady", "PodLifecycleSleepAction", "ReadWriteOnce", "RollingUpdate"}
     of_kubernetes |= {"ReadWriteMany", "CrashLoopBackOff", "ErrImagePull", "FailedMount", "FailedPreStopHook"}
     of_kubernetes |= {"ErrImageNeverPull", "ImagePullBackOff", "ProgressDeadlineExceeded", "RunContainerError"}
+    of_kubernetes |= {"FailedScheduling"}
     other_names = {"HandingOver", "PolicyTest", "FollowRecord", "InjectionRecord", "RingPod", "SupervisorSpec"}
     assert words - {entry.code for entry in all_codes()} - of_kubernetes - other_names == set()
 
