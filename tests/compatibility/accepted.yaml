@@ -11,12 +11,12 @@ behavior:
   - difference: 'new *: the images of Deployment redis: * -> nothing*'
     upgrade-note: Add `--storage none`, or write `statefulset/NAME` in the script.
 manifests:
-  - difference: '* annotations habitat.sh/gateway-auth: "managed" -> absent'
-    upgrade-note: "`new` no longer prints `gateway-auth: managed`"
-  - difference: '* annotations habitat.sh/config-update: "rollout" -> absent'
-    upgrade-note: "`new` no longer prints `gateway-auth: managed`, `config-update: rollout`"
+  - difference: '* --restricted*: * annotations habitat.sh/gateway-auth: "managed" -> absent'
+    upgrade-note: "`--restricted` alone no longer adds `gateway-auth: managed`"
+  - difference: '* --storage=1Gi: * annotations habitat.sh/gateway-auth: absent -> "managed"'
+    upgrade-note: A new single Redis, PostgreSQL, MariaDB, or Grafana gets a generated password.
   - difference: '* annotations habitat.sh/shutdown-timeout: "8" -> absent'
-    upgrade-note: or a `shutdown-timeout` for a `run` hook without `exec`
+    upgrade-note: prints no `shutdown-timeout` for a `run` hook without `exec`
   - difference: '* metadata namespace: "shop" -> absent'
     upgrade-note: it names a namespace only with `--namespace`
   - difference: '*: Deployment -> StatefulSet'

@@ -267,3 +267,57 @@ def test_setting_from_a_key_of_a_secret_gets_its_variable_and_its_type_and_stays
     changed = new(*line, "--config-from-secret=db.password=other/password", **options)
     assert changed.annotations == first.annotations
     assert [each["valueFrom"]["secretKeyRef"]["name"] for each in changed.container["env"]] == ["other", "orders"]
+
+
+def network_policy(selector, direction="Ingress"):
+    return {"metadata": {"name": "ours"}, "spec": {"podSelector": selector, "policyTypes": [direction]}}
+
+
+def has_label(key, operator="Exists"):
+    return {"matchExpressions": [{"key": key, "operator": operator}]}
+
+
+@pytest.mark.parametrize(
+    ("policies", "is_printed"),
+    [
+        ([network_policy({})], False),
+        ([network_policy({"matchLabels": {"app": "etcd"}})], False),
+        ([network_policy(has_label("habitat.sh/service"))], False),
+        ([network_policy({}, "Egress"), network_policy({"matchLabels": {"app": "web"}})], True),
+        ([network_policy(has_label("habitat.sh/service", "DoesNotExist"))], True),
+        ([network_policy(has_label("habitat.sh/ring", "DoesNotExist"))], True),
+        (403, True),
+    ],
+)
+def test_network_policy_never_widens_the_policies_of_the_namespace(policies, is_printed, new, api):
+    api["networkpolicies"] = policies
+    first = new("core/etcd", "--clustered").apply(api)
+    assert ("NetworkPolicy" in first.objects) == is_printed
+    assert ("the NetworkPolicy ours" in first.notes) != is_printed
+    assert is_printed or first.objects["StatefulSet"]["metadata"]["namespace"] == "shop"
+    assert ("NetworkPolicy" in new("core/etcd", "--clustered").objects) == is_printed
+
+
+@pytest.mark.parametrize(
+    ("line", "annotations"),
+    [
+        (("core/redis", "--topology=leader"), {"gateway-auth": "managed"}),
+        (("core/redis", "--config=requirepass = 'a'"), {"gateway-auth": "managed"}),
+        (("core/postgresql15",), {"gateway-auth": "managed"}),
+        (("acme/api", "--secret=mine"), {"gateway-auth": "managed"}),
+        (("core/etcd", "--clustered"), {"config-update": "rollout"}),
+        (("acme/api",), {}),
+    ],
+)
+def test_default_of_the_namespace_neither_opens_a_password_nor_restarts_a_cluster(line, annotations, new):
+    printed = new(*line, **(POSTGRESQL if "postgresql" in line[0] else {})).annotations
+    names = ("gateway-auth", "config-update")
+    assert {name: value for name in names if (value := printed.get(f"habitat.sh/{name}"))} == annotations
+
+
+@pytest.mark.parametrize("own", [{"gateway-auth": "none"}, {"gateway-auth-secret": "token"}, {"discovery": "none"}])
+def test_running_workload_keeps_its_own_gateway(own, new, api):
+    first = new("acme/api", "--secret=mine").without("habitat.sh/gateway-auth")
+    first.annotations.update({f"habitat.sh/{name}": value for name, value in own.items()})
+    first.apply(api)
+    assert new("acme/api", "--secret=mine").annotations == first.annotations

@@ -37,6 +37,7 @@ from webhook.packages.generator.maintenance import has_outdated_command, with_ma
 from webhook.packages.generator.manifest import is_printed_probe
 from webhook.packages.generator.model import FROM_VARIABLE, WorkloadOptions, bind_names, default_name, named_ports
 from webhook.packages.generator.mounts import SHARED_MEMORY_FOLDER, SHARED_MEMORY_VOLUME
+from webhook.packages.generator.network_policy import admits_only_namespace
 from webhook.packages.generator.passwords import exports_password, with_passwords
 from webhook.packages.generator.presets import preset_variables, with_presets
 from webhook.packages.generator.resources import choose_resources
@@ -47,9 +48,6 @@ from webhook.packages.generator.volume_owner import has_subfolder, keeps_files_p
 from webhook.packages.hooks import hook_files
 from webhook.packages.images.habitat.description import DEFAULT_SHUTDOWN_SECONDS, Description, referenced_settings
 from webhook.packages.images.habitat.ports import config_value
-
-_KEPT_OPTIONS = ("gateway-auth", "config-update")
-"""Earlier runs can have printed these. Without them, the manifest would replace the pods of a running workload."""
 
 _TYPES: Mapping[type, str] = {bool: ":boolean", int: ":number", float: ":number"}
 
@@ -102,14 +100,14 @@ def complete(
         plan_annotations={
             name: running.option(name.removeprefix(PREFIX)) or value
             for name, value in shape_annotations(description, workload, running).items()
-        }
-        | ({PREFIX + "config-update": "live"} if exports_password(workload) else {})
-        | {PREFIX + name: value for name in _KEPT_OPTIONS if (value := running.option(name))},
+        },
+        gateway_auth=_gateway_auth(workload, running),
+        config_update=_config_update(workload, running),
         resources=choose_resources(description, workload, existing),
         shutdown_timeout=_shutdown_timeout(description, workload, existing),
         has_headless_service=prints_headless_service(description, flags, existing),
         keeps_var=keeps_var(description, workload, existing),
-        admits_only_namespace=_admits_only_namespace(workload, existing),
+        admits_only_namespace=admits_only_namespace(description, workload, existing),
         has_subfolder=has_subfolder(workload, running),
         never_pulls=_never_pulls(workload, running),
     )
@@ -151,13 +149,20 @@ def _group(description: Description, flags: WorkloadOptions, running: StoredWork
     return f"{flags.name}-group" if GROUP.describe_problem(flags.name) else flags.name
 
 
-def _admits_only_namespace(workload: WorkloadOptions, existing: Existing) -> bool:
-    """Never add the policy to a running workload, whose clients may be elsewhere. The first rendering asks for it."""
-    if not existing.workload:
-        return workload.plan.lacks_login
-    return workload.plan.lacks_login and bool(
-        existing.objects.get(("NetworkPolicy", workload.network_policy_name), True)
-    )
+def _gateway_auth(workload: WorkloadOptions, running: StoredWorkload) -> str:
+    """Keep a gateway that shows a password closed, even if the default of the namespace or the policy opens it."""
+    has_own_way = running.option("gateway-auth-secret") or running.option("peer")
+    if running.option("gateway-auth") or has_own_way or running.option("discovery") in ("external", "none"):
+        return running.option("gateway-auth")
+    settings = workload.own_settings
+    has_password = workload.config_secret or any(settings.get(split_path(path)) for path in workload.password_settings)
+    return "managed" if has_password and (workload.own_secret or not running) else ""
+
+
+def _config_update(workload: WorkloadOptions, running: StoredWorkload) -> str:
+    """State the mode that the workload depends on, because the namespace or the policy can have another default."""
+    needed = "live" if exports_password(workload) else "rollout" if workload.cluster else ""
+    return running.option("config-update") or needed
 
 
 def _never_pulls(workload: WorkloadOptions, running: StoredWorkload) -> bool:

@@ -11,6 +11,7 @@ from webhook.packages.generator.existing import Existing, StoredObject
 from webhook.packages.generator.losses import check_manifest
 from webhook.packages.generator.manifest import render_manifest
 from webhook.packages.generator.model import WorkloadOptions
+from webhook.packages.generator.network_policy import limiting_policies
 from webhook.packages.generator.own_edits import keep_object_edits, keep_own_edits
 from webhook.packages.images.habitat.description import Description
 
@@ -65,5 +66,5 @@ def _depends_on(existing: Existing, description: Description, flags: WorkloadOpt
     """Return whether the manifest is right only for the namespace that was read."""
     if flags.has_state:
         is_in_use = existing.workload or existing.orphaned_claim or existing.secret.type or existing.service != {}
-        return bool(is_in_use) or existing.may_exist_elsewhere
+        return bool(is_in_use or limiting_policies(description, flags, existing)) or existing.may_exist_elsewhere
     return render(description, flags, existing).text != render(description, flags, Existing()).text

@@ -108,6 +108,8 @@ class WorkloadOptions:
     presets: Setup = field(default_factory=Setup)
     """The plan's presets that apply, and its login."""
     has_restart_delay: bool = False
+    gateway_auth: str = ""
+    config_update: str = ""
     admits_only_namespace: bool = False
     """Whether the manifest has a NetworkPolicy."""
     never_pulls: bool = False

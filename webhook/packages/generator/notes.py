@@ -28,6 +28,7 @@ from webhook.packages.generator.model import (
     has_unknown_port_setting,
     leader_service_name,
 )
+from webhook.packages.generator.network_policy import network_policy_notes
 from webhook.packages.generator.presets import preset_notes
 from webhook.packages.generator.resources import memory_notes, request_notes
 from webhook.packages.generator.setting_paths import (
@@ -106,6 +107,7 @@ def _notes_about_ports(description: Description, workload: WorkloadOptions, exis
     if not workload.is_in_development_mode(description):
         yield from _reachability_notes(description, workload)
     yield from missing_port_notes(description, workload, existing)
+    yield from network_policy_notes(description, workload, existing)
     if guessed := [f"{port.setting} = {port.number}" for port in description.ports if port.is_guess]:
         yield (
             f"{description.package} declares no port, so the Service uses that of the default setting "

@@ -81,6 +81,7 @@ def _disruption_budget(workload: WorkloadOptions) -> Iterator[str]:
 
 def _network_policy(workload: WorkloadOptions) -> Iterator[str]:
     yield "# The service has no login, so only its own namespace may connect. Admit other clients with a second policy."
+    yield "# Policies add up, so remove this one if yours are stricter."
     yield "apiVersion: networking.k8s.io/v1"
     yield "kind: NetworkPolicy"
     yield from metadata_lines(workload, workload.network_policy_name)

@@ -52,6 +52,8 @@ def annotation_lines(description: Description, workload: WorkloadOptions) -> Ite
         yield f'habitat.sh/shutdown-timeout: "{workload.shutdown_timeout}"  # seconds that the service gets to stop'
     if workload.cluster:
         yield 'habitat.sh/resolve-members: "true"  # the pods can resolve the host names of each other'
+    if workload.config_update:
+        yield f"habitat.sh/config-update: {render_scalar(workload.config_update)}"
     yield from _marker(workload)
     for name, text in workload.plan_annotations.items():
         yield from entry_lines(name, text, 0)
@@ -70,6 +72,9 @@ def annotation_lines(description: Description, workload: WorkloadOptions) -> Ite
         yield "# The Supervisor starts only if you accept Chef's license (https://docs.chef.io/licensing/accept/):"
         yield "# habitat.sh/license: accept-no-persist"
     yield from _binds(description, workload)
+    if workload.gateway_auth:
+        reason = "the Supervisor's gateway shows the configuration, with any passwords"
+        yield f"habitat.sh/gateway-auth: {render_scalar(workload.gateway_auth)}  # {reason}"
     yield from _config(description, workload)
 
 

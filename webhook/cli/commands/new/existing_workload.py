@@ -100,6 +100,8 @@ def _read(client: Client, flags: WorkloadOptions, *, reads_service: bool) -> Exi
         existing.service = _read_service(client, namespace, name)
     if not existing.workload:
         existing.limited_resources = _read_limited_resources(client, namespace)
+        if flags.plan.lacks_login:
+            existing.network_policies = _read_network_policies(client, namespace)
         if not flags.namespace:  # The user may have meant the namespace that kubectl gets.
             existing.may_exist_elsewhere = _may_exist_elsewhere(client, name, as_service=reads_service)
             existing.limited_anywhere = _read_limited_resources(client, "")
@@ -218,6 +220,13 @@ def _read_data(client: Client, namespace: str, kind: str, name: str) -> StoredDa
         type=string(raw, "type"),
         is_binary=any("\N{REPLACEMENT CHARACTER}" in text for text in values.values()),
     )
+
+
+def _read_network_policies(client: Client, namespace: str) -> list[Mapping[str, Any]]:
+    """Return none without permission, so that the service is never left without any policy."""
+    with suppress(_UnreadableError), _reading(client, "list NetworkPolicies"):
+        return list(list_objects(client, collection_path(_ROOTS["NetworkPolicy"], "networkpolicies", namespace)))
+    return []
 
 
 def _read_limited_resources(client: Client, namespace: str) -> frozenset[str] | None:
