@@ -17,6 +17,7 @@ from testbed.browser import Page, start_browser
 from testbed.controlplane.cache import GUARD_VARIABLE
 from testbed.controlplane.client import wait_for
 from testbed.demo import scene
+from testbed.manual.page import shows, transcript
 from testbed.processes.command_line import policy
 from tests.demo.running import COMMAND, WITH_PAGE, Parts, Run, assert_ends, running
 from tests.diagnosis.web.playground.marks import needs_browser
@@ -85,6 +86,11 @@ def test_scene_starts_with_a_bound_web_service_and_traffic(run: Run) -> None:
     assert binds == {("proxy.default", scene.WEB, "web.default"), ("web.default", scene.LEADER_SERVICE, "db.default")}
     assert parts["story"][0]["succeeded"]
     assert_tools_agree(run)
+
+
+@pytest.mark.parametrize("page", ["../README.md", "quick-start.md"])
+def test_page_shows_what_make_run_prints(page: str, run: Run) -> None:
+    assert shows(dict(transcript(page))["make run"], run.output), run.output
 
 
 def test_tour_shows_the_three_ways_with_their_results(run: Run) -> None:

@@ -11,6 +11,7 @@ from zipfile import ZipFile
 import pytest
 
 from testbed import ROOT
+from testbed.manual.page import shows, transcript
 from tools.image import context
 from webhook.diagnosis.web.playground.page import EXAMPLES
 
@@ -68,3 +69,10 @@ def test_wheel_from_an_sdist_has_the_examples_of_the_playground(tmp_path: Path) 
     packaged = Path(found.strip())
     assert packaged.is_relative_to(installed / "webhook")
     assert shown(packaged) == shown(EXAMPLES) == shown(ROOT / "deploy" / "examples") != {}
+
+
+def test_readme_shows_what_make_test_prints() -> None:
+    one_test = f"PYTEST={__file__}::{test_windows_and_macos_can_create_each_file.__name__}"
+    command = ["make", "--old-file=venv", "test", "LINTERS=", "WORKERS=0", f"VENV={sys.prefix}", one_test]
+    printed = subprocess.check_output(command, cwd=ROOT, text=True)
+    assert shows(dict(transcript("../README.md"))["make test"], printed), printed

@@ -156,12 +156,12 @@ def test_search_for_what_kubectl_prints_has_troubleshooting_first(page, address,
 
 
 @needs_browser
-def test_button_copies_commands_without_their_prompts(page, address):
+def test_button_copies_commands_without_their_prompts_and_output(page, address):
     page.driver.get(address)
     page.driver.execute_cdp_cmd("Browser.grantPermissions", {"permissions": ["clipboardReadWrite"]})
     page.until(lambda: page.driver.find_elements(By.CSS_SELECTOR, "[data-md-type=copy]"))[0].click()
     copied = page.until(lambda: page.driver.execute_script("return navigator.clipboard.readText()"))
-    assert [line.split()[:2] for line in copied.splitlines()] == [["make", "run"], ["make", "test"]]
+    assert [line for line in copied.splitlines() if line] == ["make run", "make test"]
 
 
 @needs_browser
