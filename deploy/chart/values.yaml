@@ -282,7 +282,7 @@ policy:
   # `inject: true`.
   optIn: false
 
-# The cluster's DNS domain. Binds to Services in other namespaces, and discovery dns, need the right one.
+# The cluster's DNS domain. Binds to Services in other namespaces, discovery dns, and clustered services need the right one.
 clusterDomain: cluster.local
 
 # Address that the pods listen on. Use "[::]" if your pods have IPv6 addresses only, or an IPv6 address first. Injected
