@@ -64,6 +64,8 @@ SCHEDULER = f"acme/scheduler/1.0.0/{RELEASE}"
 """Only its leader runs a web server. Its followers are passive."""
 REPORT = f"acme/report/1.0.0/{RELEASE}"
 """It binds to PostgreSQL with a password, and runs a query for each request to REPORT_PATH."""
+CACHING_WEB = f"acme/cart/1.0.0/{RELEASE}"
+"""It binds to Redis, has the setting `redis.password`, and writes a key for each request to REPORT_PATH."""
 REPORT_PATH = "/cgi-bin/query"
 POSTGRESQL_FOLDER = Path("/usr/lib/postgresql/15")
 _POSTGRESQL_PROGRAMS = ("postgres", "initdb", "pg_ctl", "psql", "pg_basebackup", "pg_rewind")
@@ -142,6 +144,12 @@ export PGPASSWORD='{{bind.database.first.cfg.superuser_password}}' PGCONNECT_TIM
 {{pkg.path}}/bin/psql -h {{bind.database.first.sys.ip}} -p {{bind.database.first.cfg.port}} \\
   -U {{bind.database.first.cfg.superuser_name}} -d postgres -Atc 'select pg_is_in_recovery()' 2>&1 | /bin/grep -qx f ||
   printf 'Status: 503 Unavailable\\r\\n'
+printf 'Content-Type: text/plain\\r\\n\\r\\n'
+"""
+_CACHE_QUERY = """\
+#!/bin/sh
+REDISCLI_AUTH='{{cfg.redis.password}}' {{pkg.path}}/bin/redis-cli -h {{bind.cache.first.sys.ip}} \\
+  -p {{bind.cache.first.cfg.port}} set key value 2>&1 | /bin/grep -qx OK || printf 'Status: 503 Unavailable\\r\\n'
 printf 'Content-Type: text/plain\\r\\n\\r\\n'
 """
 _REPORT_RUN = """\
@@ -248,6 +256,9 @@ def _build(folder: Path, programs: Mapping[str, Path], version: str) -> None:
     _service(origins, BINDING_WEB, HTTP_PORT, run, page, BINDS="database=port superuser_name superuser_password")
     query = {**relocated("psql"), "config/query": _REPORT_QUERY}
     _service(origins, REPORT, HTTP_PORT, _REPORT_RUN, query, BINDS="database=port superuser_name superuser_password")
+    query = {**relocated("redis-cli"), "config/query": _CACHE_QUERY}
+    query["default.toml"] = f'port = {HTTP_PORT}\nredis.password = ""\n'
+    _service(origins, CACHING_WEB, HTTP_PORT, _REPORT_RUN, query, BINDS="cache=port")
     haproxy, run = relocated("haproxy"), "exec {{pkg.path}}/bin/haproxy -db -f {{pkg.svc_config_path}}/haproxy.conf"
     for form, ident in PROXIES.items():
         files = {**haproxy, "config/haproxy.conf": _PROXY_CONFIG + _PROXY_SERVERS[form]}
