@@ -134,6 +134,8 @@ def _scenario(run: Run) -> None:
             clients.enter_context(group.writes(PER_SECOND))
         run.member.together(run.product.install)
         time.sleep(upgrade.OBSERVE_SECONDS)
+    for group in groups:
+        group.settle()  # PostgreSQL's long reader can delay a follower's replay, which makes the follower not Ready.
     result.require(containers() == before, "a pod restarted, was replaced, or is not Ready")
     result.require_no_failed_request()
     run.record(result)
