@@ -12,9 +12,7 @@ behavior:
     upgrade-note: Add `--storage none`, or write `statefulset/NAME` in the script.
 manifests:
   - difference: '* --restricted*: * annotations habitat.sh/gateway-auth: "managed" -> absent'
-    upgrade-note: "`--restricted` alone no longer adds `gateway-auth: managed`"
-  - difference: '* --storage=1Gi: * annotations habitat.sh/gateway-auth: absent -> "managed"'
-    upgrade-note: A new single Redis, PostgreSQL, MariaDB, or Grafana gets a generated password.
+    upgrade-note: "`--restricted` adds `gateway-auth: managed` only to a workload with a password"
   - difference: '* annotations habitat.sh/shutdown-timeout: "8" -> absent'
     upgrade-note: prints no `shutdown-timeout` for a `run` hook without `exec`
   - difference: '* metadata namespace: "shop" -> absent'

@@ -294,6 +294,7 @@ def test_network_policy_never_widens_the_policies_of_the_namespace(policies, is_
     first = new("core/etcd", "--clustered").apply(api)
     assert ("NetworkPolicy" in first.objects) == is_printed
     assert ("the NetworkPolicy ours" in first.notes) != is_printed
+    assert ("may not list NetworkPolicies" in first.notes) == (policies == 403)
     assert is_printed or first.objects["StatefulSet"]["metadata"]["namespace"] == "shop"
     assert ("NetworkPolicy" in new("core/etcd", "--clustered").objects) == is_printed
 
@@ -303,21 +304,41 @@ def test_network_policy_never_widens_the_policies_of_the_namespace(policies, is_
     [
         (("core/redis", "--topology=leader"), {"gateway-auth": "managed"}),
         (("core/redis", "--config=requirepass = 'a'"), {"gateway-auth": "managed"}),
-        (("core/postgresql15",), {"gateway-auth": "managed"}),
+        (("acme/api", "--restricted", "--config=db.password = 'a'"), {"gateway-auth": "managed"}),
+        (("core/redis",), {}),  # It would override a default gateway-auth-secret.
         (("acme/api", "--secret=mine"), {"gateway-auth": "managed"}),
         (("core/etcd", "--clustered"), {"config-update": "rollout"}),
         (("acme/api",), {}),
     ],
 )
 def test_default_of_the_namespace_neither_opens_a_password_nor_restarts_a_cluster(line, annotations, new):
-    printed = new(*line, **(POSTGRESQL if "postgresql" in line[0] else {})).annotations
+    printed = new(*line).annotations
     names = ("gateway-auth", "config-update")
     assert {name: value for name in names if (value := printed.get(f"habitat.sh/{name}"))} == annotations
 
 
-@pytest.mark.parametrize("own", [{"gateway-auth": "none"}, {"gateway-auth-secret": "token"}, {"discovery": "none"}])
+@pytest.mark.parametrize(
+    ("line", "is_noted"),
+    [
+        (("core/redis",), True),
+        (("core/redis", LEADER), False),
+        (("acme/api", "--config-from-secret=db.login=database/login"), True),
+        *((("acme/api", f'--config={name} = "x"'), True) for name in ("root_password", "rootpw", "api.authToken")),
+        *((("acme/api", f'--config={name} = "x"'), False) for name in ("password_file", "fastcgi_pass")),
+        (("acme/api", '--config=root_password = ""'), False),
+    ],
+)
+def test_password_gets_a_note_only_if_a_default_opens_its_gateway(line, is_noted, new, api):
+    assert "Supervisor's gateway" not in new(*line).notes
+    api["namespaces/shop"]["metadata"]["annotations"] = {"default.habitat.sh/gateway-auth": "none"}
+    assert ("Supervisor's gateway" in new(*line).notes) == is_noted
+
+
+@pytest.mark.parametrize("own", [{"gateway-auth": "none"}, {"gateway-auth-secret": "token"}, {"discovery": "none"}, {}])
 def test_running_workload_keeps_its_own_gateway(own, new, api):
     first = new("acme/api", "--secret=mine").without("habitat.sh/gateway-auth")
     first.annotations.update({f"habitat.sh/{name}": value for name, value in own.items()})
+    if not own:
+        first.container["env"] = [{"name": "HAB_SUP_GATEWAY_AUTH_TOKEN", "value": "token"}]
     first.apply(api)
     assert new("acme/api", "--secret=mine").annotations == first.annotations

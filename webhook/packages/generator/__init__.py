@@ -4,7 +4,7 @@
 reading at `generate`, which calls these steps:
 
 1. `defaults` adds what a public plan needs and what the running workload has, with `settings`, `passwords`,
-   `clustered`, `network_policy`, `var_folder`, and `volume_owner`.
+   `clustered`, `gateway`, `network_policy`, `var_folder`, and `volume_owner`.
 2. `manifest`, `pod_annotations`, `mounts`, and `other_objects` render the YAML.
 3. `own_edits` adds what the user has put into the running workload, which `fields` splits up, and into some fields
    of its Services and its PodDisruptionBudget.

@@ -32,6 +32,7 @@ from webhook.packages.generator.clustered import (
 )
 from webhook.packages.generator.existing import Existing, StoredWorkload
 from webhook.packages.generator.flags import check_stateful_set_name
+from webhook.packages.generator.gateway import gateway_auth
 from webhook.packages.generator.headless_service import prints_headless_service
 from webhook.packages.generator.maintenance import has_outdated_command, with_maintenance
 from webhook.packages.generator.manifest import is_printed_probe
@@ -101,7 +102,7 @@ def complete(
             name: running.option(name.removeprefix(PREFIX)) or value
             for name, value in shape_annotations(description, workload, running).items()
         },
-        gateway_auth=_gateway_auth(workload, running),
+        gateway_auth=gateway_auth(workload, running),
         config_update=_config_update(workload, running),
         resources=choose_resources(description, workload, existing),
         shutdown_timeout=_shutdown_timeout(description, workload, existing),
@@ -147,16 +148,6 @@ def _group(description: Description, flags: WorkloadOptions, running: StoredWork
     ):
         return ""
     return f"{flags.name}-group" if GROUP.describe_problem(flags.name) else flags.name
-
-
-def _gateway_auth(workload: WorkloadOptions, running: StoredWorkload) -> str:
-    """Keep a gateway that shows a password closed, even if the default of the namespace or the policy opens it."""
-    has_own_way = running.option("gateway-auth-secret") or running.option("peer")
-    if running.option("gateway-auth") or has_own_way or running.option("discovery") in ("external", "none"):
-        return running.option("gateway-auth")
-    settings = workload.own_settings
-    has_password = workload.config_secret or any(settings.get(split_path(path)) for path in workload.password_settings)
-    return "managed" if has_password and (workload.own_secret or not running) else ""
 
 
 def _config_update(workload: WorkloadOptions, running: StoredWorkload) -> str:

@@ -245,8 +245,8 @@ class Existing:
     """The resources that a LimitRange of `namespace` sets or limits for a new workload, or None if that is unknown."""
     limited_anywhere: frozenset[str] | None = frozenset()
     """The same for all namespaces, if the command has no --namespace."""
-    network_policies: Sequence[Mapping[str, Any]] = ()
-    """The NetworkPolicies of `namespace`, if the workload is new, has no login, and the user may list them."""
+    network_policies: Sequence[Mapping[str, Any]] | None = ()
+    """The NetworkPolicies of `namespace`, if the workload is new and has no login, or None if they are unknown."""
     objects: Mapping[tuple[str, str], StoredObject] = field(default_factory=dict)
     """The other objects of the manifest, by kind and name. `generate` reads them when it knows their names."""
 

@@ -24,11 +24,11 @@ def admits_only_namespace(description: Description, workload: WorkloadOptions, e
 
 
 def limiting_policies(description: Description, workload: WorkloadOptions, existing: Existing) -> list[str]:
-    """Return the names of the user's policies that are certain to limit the clients of a new workload."""
+    """Return the names of the user's policies that are certain to decide on the clients of a new workload."""
     labels = {"app": workload.name, PREFIX + "service": description.package.name}  # The others depend on defaults.
     return [
         name
-        for policy in existing.network_policies
+        for policy in existing.network_policies or ()
         if (name := string(mapping(policy, "metadata"), "name")) != workload.network_policy_name
         and "Ingress" in sequence(spec := mapping(policy, "spec"), "policyTypes")
         and all(
@@ -39,10 +39,16 @@ def limiting_policies(description: Description, workload: WorkloadOptions, exist
 
 
 def network_policy_notes(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
-    """Say why the manifest has no policy, and what the user's policies must admit."""
+    """Say why the manifest has no policy, or that its policy may widen those of the user."""
+    page = f"{DOCS_URL}/clustered-services.md#networkpolicies"
     if names := limiting_policies(description, workload, existing):
         kind = "NetworkPolicy" if len(names) == 1 else "NetworkPolicies"
         yield (
-            f"the manifest adds no rule to the {kind} {join_names(names)}: admit the clients and the members of "
-            f"{workload.name} yourself ({DOCS_URL}/clustered-services.md#networkpolicies)"
+            f"{workload.name} has no login, and gets no policy of its own, because the {kind} {join_names(names)} "
+            f"would add up with it: make sure that you admit its members, and only its own clients ({page})"
+        )
+    elif existing.network_policies is None:
+        yield (
+            f"you may not list NetworkPolicies: if one of them limits the clients of {workload.name}, remove "
+            f"{workload.network_policy_name} from the manifest, because it admits the whole namespace ({page})"
         )

@@ -17,6 +17,7 @@ from webhook.inject.annotations.options import Options
 from webhook.packages.generator.clustered import cluster_notes
 from webhook.packages.generator.data_notes import data_notes
 from webhook.packages.generator.existing import Existing, StoredWorkload
+from webhook.packages.generator.gateway import gateway_notes
 from webhook.packages.generator.generate import Manifest
 from webhook.packages.generator.headless_service import missing_port_notes
 from webhook.packages.generator.losses import public_passwords
@@ -72,6 +73,7 @@ def all_notes(manifest: Manifest, existing: Existing, preflight: Preflight) -> I
     """Yield the notes about data, the changes of live objects, the obstacles in the namespace, and then the rest."""
     description, workload, options = manifest.description, manifest.workload, preflight.options
     yield from _notes_about_data(description, workload, existing)
+    yield from gateway_notes(workload, options)
     yield from manifest.edit_notes
     yield from preflight.warnings
     if preflight.is_offline and not workload.license:

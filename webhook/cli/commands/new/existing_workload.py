@@ -222,11 +222,11 @@ def _read_data(client: Client, namespace: str, kind: str, name: str) -> StoredDa
     )
 
 
-def _read_network_policies(client: Client, namespace: str) -> list[Mapping[str, Any]]:
-    """Return none without permission, so that the service is never left without any policy."""
+def _read_network_policies(client: Client, namespace: str) -> list[Mapping[str, Any]] | None:
+    """Return None without permission."""
     with suppress(_UnreadableError), _reading(client, "list NetworkPolicies"):
         return list(list_objects(client, collection_path(_ROOTS["NetworkPolicy"], "networkpolicies", namespace)))
-    return []
+    return None
 
 
 def _read_limited_resources(client: Client, namespace: str) -> frozenset[str] | None:
