@@ -11,8 +11,6 @@ behavior:
   - difference: 'new *: the images of Deployment redis: * -> nothing*'
     upgrade-note: Add `--storage none`, or write `statefulset/NAME` in the script.
 manifests:
-  - difference: '* --restricted*: * annotations habitat.sh/gateway-auth: "managed" -> absent'
-    upgrade-note: "`--restricted` adds `gateway-auth: managed` only to a workload with a password"
   - difference: '* annotations habitat.sh/shutdown-timeout: "8" -> absent'
     upgrade-note: prints no `shutdown-timeout` for a `run` hook without `exec`
   - difference: '* metadata namespace: "shop" -> absent'

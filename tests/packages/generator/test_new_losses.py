@@ -304,7 +304,9 @@ def test_network_policy_never_widens_the_policies_of_the_namespace(policies, is_
     [
         (("core/redis", "--topology=leader"), {"gateway-auth": "managed"}),
         (("core/redis", "--config=requirepass = 'a'"), {"gateway-auth": "managed"}),
-        (("acme/api", "--restricted", "--config=db.password = 'a'"), {"gateway-auth": "managed"}),
+        (("core/postgresql15", "--config=replication.password = 'a'"), {"gateway-auth": "managed"}),
+        (("acme/api", "--restricted"), {"gateway-auth": "managed"}),
+        (("acme/api", NONE, "--restricted", "--offline"), {}),  # It may run already.
         (("core/redis",), {}),  # It would override a default gateway-auth-secret.
         (("acme/api", "--secret=mine"), {"gateway-auth": "managed"}),
         (("core/etcd", "--clustered"), {"config-update": "rollout"}),
@@ -312,7 +314,7 @@ def test_network_policy_never_widens_the_policies_of_the_namespace(policies, is_
     ],
 )
 def test_default_of_the_namespace_neither_opens_a_password_nor_restarts_a_cluster(line, annotations, new):
-    printed = new(*line).annotations
+    printed = new(*line, **(POSTGRESQL if "postgresql" in line[0] else {})).annotations
     names = ("gateway-auth", "config-update")
     assert {name: value for name in names if (value := printed.get(f"habitat.sh/{name}"))} == annotations
 
@@ -341,4 +343,6 @@ def test_running_workload_keeps_its_own_gateway(own, new, api):
     if not own:
         first.container["env"] = [{"name": "HAB_SUP_GATEWAY_AUTH_TOKEN", "value": "token"}]
     first.apply(api)
-    assert new("acme/api", "--secret=mine").annotations == first.annotations
+    api["namespaces/shop"]["metadata"]["annotations"] = {"default.habitat.sh/gateway-auth": "none"}
+    again = new("acme/api", "--secret=mine")
+    assert (again.annotations, "a default opens" in again.notes) == (first.annotations, False)

@@ -102,7 +102,7 @@ def complete(
             name: running.option(name.removeprefix(PREFIX)) or value
             for name, value in shape_annotations(description, workload, running).items()
         },
-        gateway_auth=gateway_auth(workload, running),
+        gateway_auth=gateway_auth(workload, existing),
         config_update=_config_update(workload, running),
         resources=choose_resources(description, workload, existing),
         shutdown_timeout=_shutdown_timeout(description, workload, existing),

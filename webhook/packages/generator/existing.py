@@ -227,6 +227,8 @@ class Existing:
     """Why a configured cluster was not read: it was not reached, or it has denied access to the workload."""
     namespace: str = ""
     """The namespace that was read, or "" if none was."""
+    is_assumed_new: bool = False
+    """Whether the command has --assume-new."""
     may_exist_elsewhere: bool = False
     """Whether the command has no --namespace, and another namespace may have a workload or a Service of this name."""
     orphaned_claim: str = ""
@@ -249,6 +251,11 @@ class Existing:
     """The NetworkPolicies of `namespace`, if the workload is new and has no login, or None if they are unknown."""
     objects: Mapping[tuple[str, str], StoredObject] = field(default_factory=dict)
     """The other objects of the manifest, by kind and name. `generate` reads them when it knows their names."""
+
+    @property
+    def is_new(self) -> bool:
+        """Whether the cluster, or else the user, says that the workload does not run yet."""
+        return not self.workload and bool(self.namespace or self.is_assumed_new)
 
     @property
     def has_only_claims(self) -> bool:

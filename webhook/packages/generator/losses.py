@@ -19,7 +19,7 @@ from webhook.packages.images.habitat.description import Description
 _SHAPES = f"{DOCS_URL}/clustered-services.md#choose-a-shape"
 
 
-def check_known(flags: WorkloadOptions, existing: Existing, *, assume_new: bool) -> None:
+def check_known(flags: WorkloadOptions, existing: Existing) -> None:
     """Raise CommandError if data or a password depends on something that the cluster has not shown."""
     if not flags.has_state:
         return
@@ -29,7 +29,7 @@ def check_known(flags: WorkloadOptions, existing: Existing, *, assume_new: bool)
             f"{existing.failure}. {risk}. Try again when the cluster can be read, or add --offline --assume-new if "
             "it is new"
         )
-    if assume_new:
+    if existing.is_assumed_new:
         return
     if not existing.namespace:
         raise CommandError(

@@ -73,7 +73,7 @@ def all_notes(manifest: Manifest, existing: Existing, preflight: Preflight) -> I
     """Yield the notes about data, the changes of live objects, the obstacles in the namespace, and then the rest."""
     description, workload, options = manifest.description, manifest.workload, preflight.options
     yield from _notes_about_data(description, workload, existing)
-    yield from gateway_notes(workload, options)
+    yield from gateway_notes(workload, existing.workload, options)
     yield from manifest.edit_notes
     yield from preflight.warnings
     if preflight.is_offline and not workload.license:

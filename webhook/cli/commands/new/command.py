@@ -253,7 +253,8 @@ def new(*, defaults: bool, force: bool, offline: bool, assume_new: bool, **value
         workload = workload_options(description, source=source, plan=plan, **values)
         reads_service = needs_headless_service(description, workload)
         existing = Existing() if offline else read_existing(kubeconfig, context, workload, reads_service=reads_service)
-        check_known(workload, existing, assume_new=assume_new)
+        existing.is_assumed_new = assume_new
+        check_known(workload, existing)
         read = partial(read_objects, kubeconfig, context, existing.namespace)
         manifest = generate(description, workload, existing, read)
     except FlagError as error:
