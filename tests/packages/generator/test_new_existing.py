@@ -491,3 +491,10 @@ def test_defaults_tie_no_new_workload_to_a_namespace(line, new):
 def test_service_of_another_namespace_is_out_of_the_manifests_reach(new, api):
     api["v1/services"] = [{"metadata": {"name": "worker", "namespace": "other"}}]
     assert new(*WORKER).objects["Service"]["metadata"]["namespace"] == "shop"
+
+
+def test_restricted_workload_that_may_run_in_another_namespace_stays_portable(new, api):
+    api["v1/statefulsets"] = 403
+    printed = new("acme/worker", "--restricted")
+    assert "namespace" not in printed.objects["Deployment"]["metadata"]
+    assert "habitat.sh/gateway-auth" not in printed.annotations

@@ -345,4 +345,11 @@ def test_running_workload_keeps_its_own_gateway(own, new, api):
     first.apply(api)
     api["namespaces/shop"]["metadata"]["annotations"] = {"default.habitat.sh/gateway-auth": "none"}
     again = new("acme/api", "--secret=mine")
-    assert (again.annotations, "a default opens" in again.notes) == (first.annotations, False)
+    assert (again.annotations, "a default opens" in again.notes) == (first.annotations, "discovery" in own)
+
+
+def test_known_password_of_a_running_workload_gets_the_note_whatever_its_name(new, api):
+    line = ("core/redis", "--config=requirepass = 1234")
+    new(*line).without("habitat.sh/gateway-auth").apply(api)
+    api["namespaces/shop"]["metadata"]["annotations"] = {"default.habitat.sh/gateway-auth": "none"}
+    assert "a default opens" in new(*line).notes
