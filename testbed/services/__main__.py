@@ -87,6 +87,7 @@ from testbed.services.installation import limits, permissions, readme, repairs
 from testbed.services.maintenance import drains, failures, parallel_drains
 from testbed.services.packages import (
     BINDING_GREETER,
+    CACHING_WEB,
     COPYING_GREETER,
     GREETER,
     HTTP_PORT,
@@ -232,7 +233,7 @@ def _installed_product(
         cluster, registry = cleanup.enter_context(connected(arguments.kubeconfig, scratch, keep=keep))
         product = Product(cluster, registry, cleanup.enter_context(fake_builder()), built[0], tree)
         greeters = (GREETER, BINDING_GREETER, COPYING_GREETER, RECONFIGURING_GREETER, *SLOW_GREETERS.values())
-        for ident in (*WEB.values(), *PROXIES.values(), REPORT, SCHEDULER, *greeters):
+        for ident in (*WEB.values(), *PROXIES.values(), REPORT, CACHING_WEB, SCHEDULER, *greeters):
             product.builder.publish(ident, PLAN, f"port = {HTTP_PORT}\n", (HTTP_PORT,))
         for ident in (REDIS, RECONFIGURING_REDIS):
             product.builder.publish(ident, PLAN, REDIS_DEFAULTS, (REDIS_PORT,))

@@ -76,3 +76,16 @@ def test_readme_shows_what_make_test_prints() -> None:
     command = ["make", "--old-file=venv", "test", "LINTERS=", "WORKERS=0", f"VENV={sys.prefix}", one_test]
     printed = subprocess.check_output(command, cwd=ROOT, text=True)
     assert shows(dict(transcript("../README.md"))["make test"], printed), printed
+
+
+@pytest.mark.cluster  # It downloads the dependencies.
+@pytest.mark.skipif(not shutil.which("pipx"), reason="pipx not found: apt-get install pipx")
+def test_pages_show_what_pipx_prints(tmp_path: Path) -> None:
+    steps = {step for page in ("../README.md", "quick-start.md") for step in transcript(page) if "pipx" in step[0]}
+    [(command, shown)] = steps
+    git("checkout-index", "--all", f"--prefix={tmp_path}/checkout/")
+    environment = os.environ | {f"PIPX_{name}": str(tmp_path / name) for name in ("HOME", "BIN_DIR", "MAN_DIR")}
+    environment |= {"PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}", "PIP_COMPILE": "false"}
+    printed = subprocess.check_output(command.split(), cwd=tmp_path / "checkout", env=environment, text=True)
+    assert shows(shown, printed), printed
+    assert subprocess.check_output([tmp_path / "BIN_DIR/habitat-webhook", "--version"])

@@ -2,10 +2,8 @@
 
 import contextlib
 import re
-import shlex
 from collections.abc import Iterator
 
-from testbed import ROOT
 from testbed.installation.chart import NAMESPACE
 from testbed.installation.manifests import parse
 from testbed.manual.page import files
@@ -20,8 +18,8 @@ from testbed.services.workload import Workload
 
 _README = "../README.md"
 _OUR_IMAGE = re.compile(r"(?<=--image )(registry.example.com/habitat-webhook|habitat-webhook:\S+)")
-_NOT_RUN = ("make ", "kind ", "export HAB_AUTH_TOKEN")
-"""The run has a cluster and the image, and its Builder needs no token. Other tests check the output of `make`."""
+_NOT_RUN = ("make ", "pipx ", "kind ", "export HAB_AUTH_TOKEN")
+"""The run has a cluster, the image, and the command line, and its Builder needs no token."""
 
 
 def readme_deployment(run: Run) -> Workload:
@@ -49,13 +47,7 @@ def _replay(run: Run, page: str, reader: Reader) -> None:
     cluster, result = run.product.cluster, Result(run.scenario.name)
     [container] = cluster.get("deployment", NAMESPACE, "-n", NAMESPACE)["spec"]["template"]["spec"]["containers"]
 
-    pipx = reader.folder / "pipx"
-    reader.variables |= {f"PIPX_{name}": str(pipx / name) for name in ("HOME", "BIN_DIR", "MAN_DIR")}
-    reader.variables["PATH"] = f"{pipx / 'BIN_DIR'}:{reader.variables['PATH']}"
-
     def revise(command: str) -> str | None:
-        if command.startswith("pipx "):
-            return f"(git clone -q {shlex.quote(str(ROOT))} checkout && cd checkout && {command})"
         if command.startswith("kind load image-archive "):
             assert isinstance(cluster, NodeCluster), "the nodes of this cluster cannot load an image"
             cluster.load_image(reader.folder / command.rsplit(maxsplit=1)[-1])

@@ -25,8 +25,9 @@ def gateway_auth(workload: WorkloadOptions, existing: Existing) -> str:
     is_outside_of_our_rings = running.option("peer") or running.option("discovery") in ("external", "none")
     if running.option("gateway-auth") or _has_own_token(running) or is_outside_of_our_rings:
         return running.option("gateway-auth")
-    # A manifest without state may be applied to another namespace than the one that was read.
-    is_new = existing.is_new and (workload.has_state or existing.is_assumed_new or not existing.may_exist_elsewhere)
+    # A manifest without data may be meant for another namespace than the one that was read.
+    has_data = workload.may_have_claims or workload.plan.has_data
+    is_new = existing.is_new and (has_data or existing.is_assumed_new or not existing.may_exist_elsewhere)
     has_single_login = workload.plan.login.passwords and workload.passwords and not workload.needs_majority
     settings = parse_settings(workload.config) if has_single_login else workload.own_settings
     has_secret = workload.config_secret and (workload.own_secret or not has_single_login)
