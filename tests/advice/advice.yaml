@@ -563,6 +563,7 @@ advice:
   packages/generator/flags._resolve_image: [--repository]
   packages/generator/flags._QUOTING_ADVICE: [--config]
   packages/generator/flags.check_stateful_set_name: [--name]
+  packages/generator/gateway.gateway_notes: [habitat.sh/gateway-auth]
   packages/generator/headless_service.missing_port_notes:
     [--clusterip, --no-recommended, --ready-command, --recommended, --tcp, kubectl create]
   packages/generator/headless_service._AWAIT_PORT: [--ready-command]
