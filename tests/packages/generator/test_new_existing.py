@@ -352,7 +352,8 @@ def test_flag_that_is_added_or_removed_takes_effect(flag, name, new, api):
     plain, flagged = new(*line), new(*line, flag)
     plain.apply(api)
     added = new(*line, flag)
-    assert added.text == flagged.text
+    # --restricted closes the gateway only of a new workload, which has no clients yet.
+    assert added.text.splitlines() == [text for text in flagged.text.splitlines() if "gateway-auth:" not in text]
     added.apply(api)
     again = new(*line)
     assert again.text == plain.text
