@@ -14,8 +14,9 @@ from bench.run_size import RunSize
 from bench.summary import percentile
 from testbed.controlplane.progress import Progress
 from testbed.samples.reviews import review_in_process
-from webhook.inject import InjectionContext, apply, inject
-from webhook.inject.annotations.context import EngineSettings
+from webhook.inject.annotations.context import EngineSettings, InjectionContext
+from webhook.inject.engine import inject
+from webhook.inject.patch import apply
 
 ENGINE = "engine"
 WHOLE = "review: JSON in, JSON out"

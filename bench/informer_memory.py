@@ -15,7 +15,9 @@ from testbed.servers.scripted import Request, scripted
 from webhook.common.kube.client import Client
 from webhook.common.kube.informer import Informer
 from webhook.common.runtime.log import Log
-from webhook.inject import InjectionContext, apply, inject
+from webhook.inject.annotations.context import InjectionContext
+from webhook.inject.engine import inject
+from webhook.inject.patch import apply
 
 OURS, WHOLE, THEIRS = INFORMERS = ("webhook.common.kube", "webhook.common.kube, whole objects", "kubernetes.informer")
 STATUS = {"phase": "Running", "conditions": [{"type": "Ready", "status": "True", "message": "x" * 40}] * 5}

@@ -23,8 +23,10 @@ from testbed.controlplane.cluster import ControlPlane
 from testbed.controlplane.progress import Progress
 from testbed.installation.webhook_config import registration
 from webhook.common.names.keys import INJECTED, PREFIX
-from webhook.inject import InjectionContext, Operation, inject
+from webhook.inject.annotations.context import InjectionContext
 from webhook.inject.decide import INJECTION_LABEL
+from webhook.inject.engine import inject
+from webhook.inject.patch import Operation
 
 SIZE = "7 KiB"
 _BASELINE = "no webhook called (namespace disabled)"

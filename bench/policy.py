@@ -14,7 +14,8 @@ from bench.summary import percentile
 from testbed.controlplane.progress import Progress
 from webhook.admission.policy.grammar import MAX_RULES
 from webhook.admission.policy.policy import Policy
-from webhook.inject import InjectionContext, inject
+from webhook.inject.annotations.context import InjectionContext
+from webhook.inject.engine import inject
 
 _HEADER = "apiVersion: policy.habitat.sh/v1\nkind: Policy\nrules:\n"
 _LABELS = {"habitat.sh/injection": "enabled", "tier": "web", "kubernetes.io/metadata.name": "shop"}

@@ -26,8 +26,8 @@ from testbed.controlplane.processes import Process
 from testbed.installation.rights import SERVE, SERVE_ACCOUNT, installed_as_shipped
 from testbed.processes.inpod import MALLOC_ENV, InPod
 from testbed.services.product import tree_of
-from webhook.inject import Operation
 from webhook.inject.decide import INJECTION_LABEL
+from webhook.inject.patch import Operation
 
 BARE = "bare Go handler"
 BARE_WITH_OUR_PATCH = "Go handler with our patch"

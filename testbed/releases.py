@@ -1,6 +1,6 @@
 """The last release, which is the baseline of all comparisons."""
 
-LAST_RELEASE, LAST_COMMIT = "0.11.0", "af0a823d"
+LAST_RELEASE, LAST_COMMIT = "0.12.0", "54fe3c02"
 
 
 def commit_of(revision: str) -> str:

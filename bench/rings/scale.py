@@ -9,8 +9,10 @@ from typing import Any
 
 from bench.reviews import written_pod
 from webhook.common.names.keys import PREFIX
-from webhook.inject import InjectionContext, apply, inject
+from webhook.inject.annotations.context import InjectionContext
+from webhook.inject.engine import inject
 from webhook.inject.membership import JOINS_LABEL, RING_LABEL
+from webhook.inject.patch import apply
 
 NAMESPACE = "default"
 APP = "app"

@@ -9,8 +9,9 @@ from click.testing import CliRunner, Result
 
 from webhook.cli.main import cli
 from webhook.common.manifests.nodes import read_stream, value_of
-from webhook.inject import InjectionContext, apply
-from webhook.inject import inject as inject_pod
+from webhook.inject.annotations.context import InjectionContext
+from webhook.inject.engine import inject as inject_pod
+from webhook.inject.patch import apply
 
 SCRIPTS = Path(sys.executable).parent
 

@@ -7,8 +7,8 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from webhook.common.names.keys import INJECTED
-from webhook.inject import Pod
 from webhook.inject.annotations.options import REGISTRY
+from webhook.inject.patch import Pod
 from webhook.inject.record import InjectionRecord
 
 Part = Callable[[Pod, int], None]

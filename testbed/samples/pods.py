@@ -2,8 +2,10 @@
 
 from typing import Any
 
-from webhook.inject import InjectionContext, Outcome, Pod, Rules, apply, inject
-from webhook.inject.annotations.context import Layer
+from webhook.inject.annotations.context import InjectionContext, Layer, Rules
+from webhook.inject.engine import inject
+from webhook.inject.outcome import Outcome
+from webhook.inject.patch import Pod, apply
 
 
 def a_pod(annotations: dict[str, str] | None = None, /, *, spec: dict[str, Any] | None = None, **container: Any) -> Pod:

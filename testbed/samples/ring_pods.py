@@ -5,7 +5,9 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any
 
-from webhook.inject import EngineSettings, InjectionContext, apply, inject
+from webhook.inject.annotations.context import EngineSettings, InjectionContext
+from webhook.inject.engine import inject
+from webhook.inject.patch import apply
 from webhook.rings.core.pod_parser import ring_pod
 from webhook.rings.core.pods import RingPod
 

@@ -32,7 +32,6 @@ from testbed.services import (
     bind_restarts,
     binds,
     bound_databases,
-    changed_defaults,
     charts,
     config_from_env,
     config_sources,
@@ -122,7 +121,7 @@ MODULES += (fields, own_builder, rollouts, two_groups)
 MODULES += (stopping, stopping_databases, probes)
 MODULES += (config_sources, config_from_env, applied)
 MODULES += (bind_restarts, bind_edits, saved_state, own_elections, restores)
-MODULES += (peerless, releases, defaults, changed_defaults)
+MODULES += (peerless, releases, defaults)
 MODULES += (rejections, apiserver_outage, hardening, neighbors)
 MODULES += (readme, limits, permissions, repairs)
 MODULES += (data_procedures, key_procedures, login_procedures)
@@ -223,7 +222,6 @@ def _installed_product(
     upgrades += [config_sources.BEFORE_REPORTS for scenario in scenarios if scenario.name == config_sources.UPGRADE]
     upgrades += [hardening.FIRST_VOLUMES for s in scenarios if s.name.startswith("hardened/upgrade")]
     upgrades += [LAST_RELEASE for s in scenarios if s.name in (delivery.NAME, no_controller.NAME)]
-    upgrades += [changed_defaults.RELEASE for s in scenarios if s.name == changed_defaults.NAME]
     for commit in upgrades:
         cached_image(tree_of(commit))
     if upgrades or not arguments.reuse:

@@ -29,9 +29,9 @@ _EXAMPLES = ROOT / "deploy" / "examples"
 _NEEDED = ("habitat.sh/service", "habitat.sh/license")
 
 
-def plain(run: Run, ident: str, name: str, replicas: int = 1, tree: Path | None = None) -> Workload:
+def plain(run: Run, ident: str, name: str, replicas: int = 1) -> Workload:
     """Return a Deployment with only the two annotations that it needs, and its Service."""
-    printed = run.new(ident, f"--name={name}", tree=tree)
+    printed = run.new(ident, f"--name={name}")
     container = {field: printed.container[field] for field in ("name", "image", "ports")}
     container["resources"] = {"requests": {"cpu": "50m"}}  # Otherwise, pods with a request can starve it.
     annotations = {key: printed.annotations[key] for key in _NEEDED}

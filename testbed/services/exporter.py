@@ -1,4 +1,4 @@
-"""Make images with Habitat's own exporter, which runs install hooks while it builds, and with a Dockerfile."""
+"""Make images with Habitat's own exporter, which runs install hooks while it builds."""
 
 import contextlib
 import os
@@ -61,17 +61,4 @@ def exported_image(product: Product, ident: str, *more_packages: Path) -> str:
             channels = ("--channel=base", "--base-pkgs-channel=base")
             run(exporter, ident, "--engine=buildah", *sources, *channels, HAB_BLDR_URL=builder.url)
         run("buildah", "push", "--tls-verify=false", f"{package}:{version}-{release}", f"docker://{image}")
-    return image
-
-
-def derived_image(product: Product, base: str, instructions: str) -> str:
-    """Return an image that the instructions of a Dockerfile make from another one. Raises NodeError."""
-    repository = f"derived/{content_key([base.partition('/')[2], instructions], [])}"
-    image = f"{product.registry.host}/{repository}:1"
-    if not product.registry.has(repository, "1"):
-        with _workshop() as (scratch, run):
-            (scratch / "context").mkdir()
-            (scratch / "context/Dockerfile").write_text(f"FROM {base}\n{instructions}")
-            run("buildah", "build", "--tls-verify=false", f"--tag={image}", "context")
-            run("buildah", "push", "--tls-verify=false", image)
     return image

@@ -11,8 +11,9 @@ from testbed import ROOT
 from testbed.controlplane.client import WaitError
 from testbed.installation.manifests import parse
 from testbed.node.pods import Manifest, Pods
+from testbed.releases import LAST_RELEASE
 from testbed.services.packages import PUBLIC_REDIS
-from testbed.services.product import Product
+from testbed.services.product import Product, tree_of
 
 REPLICAS = 3
 LEADER, FOLLOWER = "habitat.sh/leader", "habitat.sh/follower"
@@ -129,7 +130,8 @@ class Workload:
         is_online = ident == PUBLIC_REDIS or any(option.startswith("--namespace=") for option in options)
         common = [f"--image={product.image(ident)}", f"--replicas={REPLICAS}", "--accept-license"]
         common += [f"--namespace={namespace}" if is_online else "--offline"]
-        if tree is None and product.tree == ROOT:  # A scenario's own flags come later, and so override these.
+        tree = tree or product.tree
+        if tree == ROOT or tree == tree_of(LAST_RELEASE):  # A scenario's own flags come later, and override these.
             common += ["--assume-new", "--storage=none", *_unchecked_replication(ident, options)]
         workload = cls(product, namespace, list(parse(product.manifests(ident, *common, *options, tree=tree))))
         if _NO_CHECK in common:

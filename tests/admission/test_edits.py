@@ -16,7 +16,7 @@ from webhook.admission.edits import EDIT_CHECKS
 from webhook.admission.request import parse_workload_review
 from webhook.admission.storage import STORAGE_CHECKS
 from webhook.admission.workloads import validate_workload
-from webhook.inject import EngineSettings
+from webhook.inject.annotations.context import EngineSettings
 from webhook.inject.namespaces import Namespace
 
 Manifest = dict[str, Any]

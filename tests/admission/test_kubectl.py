@@ -31,7 +31,7 @@ from tests.admission.workloads import (
 from webhook.admission.workloads import ALL_CHECKS
 from webhook.common.findings.links import DOCS_URL
 from webhook.common.findings.warning import MAX_WARNING_LENGTH
-from webhook.inject import EngineSettings
+from webhook.inject.annotations.context import EngineSettings
 
 TEXTS = Path(__file__).parent / "texts"
 NOT_LABELED, DISABLED = "not labeled", "disabled"

@@ -11,7 +11,7 @@ from tests.admission.workloads import ENABLED, SERVICE, workload
 from webhook.admission.context import ContextBuilder
 from webhook.admission.request import parse_workload_review
 from webhook.admission.workloads import validate_workload
-from webhook.inject import EngineSettings
+from webhook.inject.annotations.context import EngineSettings
 from webhook.inject.namespaces import Namespace
 
 SKIP, EXCLUDE = "config.linkerd.io/skip-inbound-ports", "traffic.sidecar.istio.io/excludeInboundPorts"

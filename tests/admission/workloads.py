@@ -14,8 +14,7 @@ from testbed.samples.reviews import encode_json, review
 from webhook.admission.decision import ReviewResponse
 from webhook.admission.request import parse_workload_review
 from webhook.admission.workloads import validate_workload
-from webhook.inject import EngineSettings
-from webhook.inject.annotations.context import InjectionContext
+from webhook.inject.annotations.context import EngineSettings, InjectionContext
 
 ENABLED = {"habitat.sh/injection": "enabled"}
 SERVICE = {"habitat.sh/service": "web", "habitat.sh/license": "accept-no-persist"}

@@ -134,7 +134,7 @@ changes:
     followed: once on nodes, and in testbed/services/configuration.py config/rollout/file (new)
   habitat.sh/gateway-auth:
     also: With none, any pod can read the service's configuration, and what the others of its ring export.
-    followed: testbed/services/changed_defaults.py defaults/upgrade
+    followed: testbed/services/gateway.py gateway/turn-off, as a default of the namespace
   habitat.sh/gateway-auth-secret:
     also: In a managed ring, it ends healing, the leader label, and binds to Services. The probes need a shell.
     followed: once on nodes
@@ -475,8 +475,6 @@ advice:
   cli/commands/new/command.check_namespace: [--offline, --overwrite, --restricted, kubectl create, kubectl label]
   cli/commands/new/command._check_group: [--group, --offline]
   diagnosis/explain/explanation._slipped_through: [habitat-webhook doctor, kubectl rollout restart]
-  diagnosis/old_pods._changes: [command, habitat.sh/config-update, habitat.sh/entrypoint, habitat.sh/gateway-auth, habitat.sh/ready-port, habitat.sh/shutdown-timeout, new.habitat.sh/recommended]
-  diagnosis/old_pods.changed_defaults: [habitat.sh/gateway-auth]
   diagnosis/related_objects.RelatedObjects: [habitat.sh/config-from-env]
   diagnosis/restarts._LOSES_DATA: [kubectl rollout restart]
   diagnosis/status/applied.check_applied: [hab config apply, hab file upload]

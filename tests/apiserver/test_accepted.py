@@ -11,7 +11,8 @@ from tests.golden.cases import Case as Golden
 from tests.golden.cases import all_cases
 from tests.golden.test_goldens import templates
 from tests.support.pods import Case, cases
-from webhook.inject import apply, inject
+from webhook.inject.engine import inject
+from webhook.inject.patch import apply
 
 SAMPLE = 40
 

@@ -9,7 +9,7 @@ from testbed.processes.server import WebhookServer
 from webhook.admission.policy.policy import Policy
 from webhook.diagnosis.explain.explanation import compare_with_new_injection
 from webhook.diagnosis.explain.installation_context import InstallationContext
-from webhook.inject import EngineSettings
+from webhook.inject.annotations.context import EngineSettings
 
 POLICY = """\
 apiVersion: policy.habitat.sh/v1

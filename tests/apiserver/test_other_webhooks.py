@@ -7,7 +7,8 @@ from testbed.processes.admission import dry_run
 from testbed.samples import other_webhooks as others
 from testbed.servers.later_webhook import later_webhook
 from webhook.common.names.keys import EVICTABLE_VOLUMES
-from webhook.inject import known_scripts, uninject
+from webhook.inject import known_scripts
+from webhook.inject.uninject import uninject
 
 ANNOTATIONS = {"habitat.sh/package": "acme/web", "habitat.sh/files-secret": "files", "habitat.sh/gateway-auth": "none"}
 

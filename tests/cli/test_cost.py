@@ -19,8 +19,9 @@ from tests.support.work import peak, steps
 from webhook.admission.policy.policy import Policy
 from webhook.common.manifests.nodes import MAX_DEPTH
 from webhook.common.manifests.write import block_lines
-from webhook.inject import InjectionContext, apply
-from webhook.inject import inject as inject_pod
+from webhook.inject.annotations.context import InjectionContext
+from webhook.inject.engine import inject as inject_pod
+from webhook.inject.patch import apply
 
 SLACK = 1.4
 """The tolerance for tables that grow in steps. Quadratic growth would need a factor of 2."""

@@ -21,8 +21,7 @@ from webhook.admission.server.reviewer import Reviewer
 from webhook.common.findings.apply_warnings import ApplyWarning
 from webhook.common.names.rings import shared_rings
 from webhook.common.runtime.log import Log
-from webhook.inject import EngineSettings
-from webhook.inject.annotations.context import InjectionContext
+from webhook.inject.annotations.context import EngineSettings, InjectionContext
 from webhook.inject.namespaces import Namespace
 from webhook.inject.workloads import iter_objects
 

@@ -5,7 +5,10 @@ from typing import Any
 
 from testbed.samples.pods import a_pod
 from testbed.supervisor.startup import Image, Ready, Running, container_named, predict_verdict
-from webhook.inject import Outcome, Pod, Reason, apply, inject
+from webhook.inject.engine import inject
+from webhook.inject.outcome import Outcome
+from webhook.inject.patch import Pod, apply
+from webhook.inject.reasons import Reason
 
 IMAGE = Image(ident="core/web")
 

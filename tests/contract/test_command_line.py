@@ -6,7 +6,7 @@ import pytest
 
 from testbed.supervisor.startup import RING_KEY, Image, World
 from tests.contract.helpers import args, env, outcome_of, ready
-from webhook.inject import Reason
+from webhook.inject.reasons import Reason
 
 
 @pytest.mark.parametrize(

@@ -14,7 +14,9 @@ from testbed.controlplane.client import Cluster, wait_for
 from testbed.installation.webhook_config import registration, with_unannotated_pods
 from testbed.processes.server import WebhookServer
 from tests.admission.policy.helpers import policy, text_of
-from webhook.inject import InjectionContext, Reason, inject
+from webhook.inject.annotations.context import InjectionContext
+from webhook.inject.engine import inject
+from webhook.inject.reasons import Reason
 
 PAGE = Path(__file__).with_name("truth_table.md")
 LABEL = "habitat.sh/injection"

@@ -18,7 +18,10 @@ from tests.support.pod_security import violations
 from webhook.common.manifests.substitution import MARKER
 from webhook.common.names.rings import shared_rings
 from webhook.common.runtime.build import commit
-from webhook.inject import EngineSettings, InjectionContext, apply, inject, uninject
+from webhook.inject.annotations.context import EngineSettings, InjectionContext
+from webhook.inject.engine import inject
+from webhook.inject.patch import apply
+from webhook.inject.uninject import uninject
 from webhook.inject.workloads import KubeObject, iter_objects
 
 CASES = all_cases()

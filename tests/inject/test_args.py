@@ -3,7 +3,9 @@
 import pytest
 
 from testbed.samples.pods import a_pod, injected, left_open, patched, problems, with_redis
-from webhook.inject import Pod, inject, uninject
+from webhook.inject.engine import inject
+from webhook.inject.patch import Pod
+from webhook.inject.uninject import uninject
 
 SCRIPT = 'exec /init.sh "$@"'
 FLAGS = ["--peer-watch-file=/habitat/peers", "--sys-ip-address=$(POD_IP)"]

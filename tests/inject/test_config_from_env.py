@@ -6,7 +6,10 @@ import pytest
 
 from testbed.samples.pods import a_pod, env, from_secret, injected, patched, problems, variable, with_redis
 from webhook.common.names.keys import INJECTED, LAUNCH_SCRIPT
-from webhook.inject import Pod, Reason, inject, uninject
+from webhook.inject.engine import inject
+from webhook.inject.patch import Pod
+from webhook.inject.reasons import Reason
+from webhook.inject.uninject import uninject
 
 OWN = {"env": [from_secret("A")]}
 

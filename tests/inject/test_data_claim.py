@@ -5,7 +5,8 @@ import pytest
 from testbed.samples.pods import a_pod, mounts, patched, with_redis
 from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.findings.warning import kinds_of
-from webhook.inject import inject, uninject
+from webhook.inject.engine import inject
+from webhook.inject.uninject import uninject
 
 DATA = "/hab/svc/redis/data"
 

@@ -6,9 +6,9 @@ from typing import Any
 import pytest
 
 from testbed.samples.pods import a_pod, with_redis
-from webhook.inject import InjectionContext, inject
-from webhook.inject.annotations.context import EngineSettings
+from webhook.inject.annotations.context import EngineSettings, InjectionContext
 from webhook.inject.budget import MAX_ITEMS
+from webhook.inject.engine import inject
 
 
 def reason_for(pod: Any, **context: Any) -> str:

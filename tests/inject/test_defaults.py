@@ -3,12 +3,14 @@
 import pytest
 
 from testbed.samples.pods import a_pod, in_shop, injected, with_redis
-from webhook.inject import InjectionContext, Outcome, Reason, Rules, inject
-from webhook.inject.annotations.context import Layer
+from webhook.inject.annotations.context import InjectionContext, Layer, Rules
 from webhook.inject.annotations.declaration import Option
 from webhook.inject.annotations.options import BY_NAME, REGISTRY
 from webhook.inject.annotations.problems import Problem
 from webhook.inject.defaults import drop_conflicting
+from webhook.inject.engine import inject
+from webhook.inject.outcome import Outcome
+from webhook.inject.reasons import Reason
 
 
 @pytest.mark.parametrize(

@@ -4,7 +4,8 @@ import pytest
 
 from testbed.samples.pods import a_pod, injected, patched, with_redis
 from webhook.common.names.keys import EVICTABLE_VOLUMES
-from webhook.inject import inject, uninject
+from webhook.inject.engine import inject
+from webhook.inject.uninject import uninject
 
 READ_ONLY = {"readOnlyRootFilesystem": True}
 OWN_VOLUME = {"volumes": [{"name": "data", "emptyDir": {}}]}

@@ -5,8 +5,10 @@ import subprocess
 import pytest
 
 from testbed.samples.ring_pods import injected_pod
-from webhook.inject import apply, copy_script, inject
+from webhook.inject import copy_script
+from webhook.inject.engine import inject
 from webhook.inject.files import CONFIG_VOLUME, FILES_VOLUME
+from webhook.inject.patch import apply
 
 BOTH = {"config_map": "settings", "files_secret": "files"}
 

@@ -8,7 +8,9 @@ import pytest
 from testbed.samples.pods import a_pod, mounts, patched, with_redis
 from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.findings.warning import kinds_of
-from webhook.inject import EngineSettings, InjectionContext, inject, uninject
+from webhook.inject.annotations.context import EngineSettings, InjectionContext
+from webhook.inject.engine import inject
+from webhook.inject.uninject import uninject
 
 FS_GROUP = {"fsGroup": 42, "fsGroupChangePolicy": "OnRootMismatch"}
 KEY = {"secret": {"secretName": "ssh", "defaultMode": 0o400}}

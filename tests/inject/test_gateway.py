@@ -17,11 +17,13 @@ from testbed.samples.pods import (
     with_redis,
 )
 from tests.admission.policy.helpers import inject_with_rule
-from webhook.inject import InjectionContext, Rules, inject, uninject
+from webhook.inject.annotations.context import InjectionContext, Rules
 from webhook.inject.annotations.demands import Action, Demand, ValueSet
 from webhook.inject.annotations.spec import GATEWAY_TOKEN_VARIABLE as TOKEN
 from webhook.inject.annotations.variables import resolve_env
+from webhook.inject.engine import inject
 from webhook.inject.gateway import GUARD_VARIABLE
+from webhook.inject.uninject import uninject
 from webhook.rings.core.pod_parser import ring_pod
 
 MANAGED = with_redis(gateway_auth="managed")

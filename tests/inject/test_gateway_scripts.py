@@ -9,8 +9,9 @@ import pytest
 
 from testbed.samples.pods import a_pod, patched, variable, with_redis
 from tests.support.platforms import needs_proc
-from webhook.inject import inject, probes
+from webhook.inject import probes
 from webhook.inject.annotations.spec import GATEWAY_TOKEN_VARIABLE
+from webhook.inject.engine import inject
 
 SHELLS = [shell for shell in (["sh"], ["busybox", "sh"]) if shutil.which(shell[0])]
 MANAGED = with_redis(gateway_auth="managed")

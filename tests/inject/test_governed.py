@@ -10,7 +10,10 @@ from testbed.samples.pods import a_pod, in_shop, injected, left_open, patched, v
 from tests.support.platforms import needs_proc
 from tests.support.pods import fill_in_defaults
 from webhook.diagnosis.explain.parts import injected_parts
-from webhook.inject import EngineSettings, InjectionContext, Reason, inject, uninject
+from webhook.inject.annotations.context import EngineSettings, InjectionContext
+from webhook.inject.engine import inject
+from webhook.inject.reasons import Reason
+from webhook.inject.uninject import uninject
 
 HTTP = {"name": "http", "containerPort": 8080}
 CHART_PROBE = {"httpGet": {"path": "/", "port": "http", "scheme": "HTTP"}}

@@ -16,7 +16,8 @@ from testbed.samples.pods import a_pod, mounts, patched, variable, with_redis
 from tests.support.platforms import needs_linux
 from webhook.common.names.keys import LAUNCH_SCRIPT
 from webhook.common.objects.quantity import parse_quantity
-from webhook.inject import EngineSettings, InjectionContext, image_files
+from webhook.inject import image_files
+from webhook.inject.annotations.context import EngineSettings, InjectionContext
 
 SHELLS = [shell for shell in ("dash", "bash", "busybox") if shutil.which(shell)]
 GROUP_0, READ_ONLY = {"runAsUser": 42, "runAsGroup": 0}, {"readOnlyRootFilesystem": True}

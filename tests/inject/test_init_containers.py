@@ -3,7 +3,8 @@
 import pytest
 
 from testbed.samples.pods import a_pod, patched, with_redis
-from webhook.inject import EngineSettings, InjectionContext, inject
+from webhook.inject.annotations.context import EngineSettings, InjectionContext
+from webhook.inject.engine import inject
 
 FILES = with_redis(files_secret="f")
 RESIZED = {"resizePolicy": [{"resourceName": "cpu", "restartPolicy": "NotRequired"}]}

@@ -8,7 +8,8 @@ import pytest
 from testbed.samples.pods import a_pod, patched, with_redis
 from tests.support.script_facts import hook_facts, launch_facts, startup_facts
 from webhook.common.names.keys import INJECTED
-from webhook.inject import inject, launch_script, shutdown, startup
+from webhook.inject import launch_script, shutdown, startup
+from webhook.inject.engine import inject
 from webhook.inject.script_facts import NO_SCRIPT, ScriptFacts
 from webhook.inject.scripts import Script
 

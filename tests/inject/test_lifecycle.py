@@ -7,7 +7,9 @@ import pytest
 from testbed.samples.pods import a_pod, injected, patched, with_redis
 from tests.admission.policy.helpers import inject_with_rule
 from tests.support.script_facts import hook_facts, launch_facts
-from webhook.inject import apply, inject, uninject
+from webhook.inject.engine import inject
+from webhook.inject.patch import apply
+from webhook.inject.uninject import uninject
 
 OWN_HOOK = {"exec": {"command": ["drain"]}}
 

@@ -3,8 +3,10 @@
 import pytest
 
 from testbed.samples.pods import a_pod, patched, with_redis
-from webhook.inject import EngineSettings, InjectionContext, inject, uninject
+from webhook.inject.annotations.context import EngineSettings, InjectionContext
 from webhook.inject.annotations.shape import type_problems
+from webhook.inject.engine import inject
+from webhook.inject.uninject import uninject
 
 SHOP = InjectionContext("shop")
 DOMAIN = "members.shop.svc.cluster.local"

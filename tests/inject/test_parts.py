@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from testbed.samples.pods import a_pod, env, from_secret, injected, left_open, problems, variable, with_redis
-from webhook.inject import EngineSettings, InjectionContext
+from webhook.inject.annotations.context import EngineSettings, InjectionContext
 
 
 def test_target_is_the_annotated_container_before_the_default_of_kubectl() -> None:

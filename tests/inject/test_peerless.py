@@ -3,8 +3,9 @@
 import pytest
 
 from testbed.samples.pods import a_pod, in_shop, with_redis
-from webhook.inject import InjectionContext, Rules, apply, inject
-from webhook.inject.annotations.context import Layer
+from webhook.inject.annotations.context import InjectionContext, Layer, Rules
+from webhook.inject.engine import inject
+from webhook.inject.patch import apply
 from webhook.rings.core.pod_parser import ring_pod
 
 NEEDS_PEERS = [

@@ -5,8 +5,8 @@ from typing import Any
 import pytest
 
 from testbed.samples.pods import a_pod, injected, left_open, problems, variable, with_redis
-from webhook.inject import Pod
 from webhook.inject.budget import MAX_ANNOTATIONS_BYTES, MAX_CONTAINERS, MAX_ITEMS
+from webhook.inject.patch import Pod
 
 HEALTH = {"httpGet": {"path": "/services/redis/default/health", "port": 9631}}
 BY_NAME = {"httpGet": HEALTH["httpGet"] | {"port": "status"}}

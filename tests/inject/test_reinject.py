@@ -12,7 +12,10 @@ from tests.support.alike import alike
 from tests.support.pods import fill_in_defaults
 from tests.support.work import counted, steps
 from webhook.common.names.keys import INJECTED, PEERS
-from webhook.inject import Pod, Reason, inject, uninject
+from webhook.inject.engine import inject
+from webhook.inject.patch import Pod
+from webhook.inject.reasons import Reason
+from webhook.inject.uninject import uninject
 
 EVERYTHING = with_redis(
     group="blue", config="a = 1", config_map="c", files_secret="f", data_claim="d", ring_key="managed", org="o"

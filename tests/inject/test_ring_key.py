@@ -6,7 +6,8 @@ import pytest
 
 from testbed.samples.pods import a_pod, env, in_shop, injected, patched, problems, with_redis
 from tests.admission.policy.helpers import inject_with_rule, policy
-from webhook.inject import EngineSettings, InjectionContext, Pod
+from webhook.inject.annotations.context import EngineSettings, InjectionContext
+from webhook.inject.patch import Pod
 
 MANAGED = {"secretKeyRef": {"name": "habitat-ring-default-key", "key": "ring-key"}}
 RISK = "habitat.sh/ring-key: none: anyone can join through the gossip port, and rings can merge when IPs are reused"

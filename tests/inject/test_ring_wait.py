@@ -14,8 +14,8 @@ from tests.inject.test_image_files import SHELLS, mounted_at
 from tests.support.platforms import needs_linux
 from webhook.common.names.keys import LAUNCH_SCRIPT
 from webhook.common.objects import applied_groups
-from webhook.inject import InjectionContext, Rules, inject
-from webhook.inject.annotations.context import Layer
+from webhook.inject.annotations.context import InjectionContext, Layer, Rules
+from webhook.inject.engine import inject
 from webhook.rings.core.pod_parser import ring_pod
 
 DEFAULT = InjectionContext(rules=Rules(defaults=(Layer("namespace", {"wait-for-ring": "true"}),)))

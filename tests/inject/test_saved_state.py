@@ -11,7 +11,7 @@ from testbed.samples.pods import a_pod, patched, with_redis
 from tests.support.platforms import needs_proc
 from tests.support.script_facts import launch_facts
 from webhook.common.names.keys import LAUNCH_SCRIPT
-from webhook.inject import inject
+from webhook.inject.engine import inject
 from webhook.rings.gossip.rumors import STAND_IN, ElectionRumor, frame
 
 READ_ONLY = {"securityContext": {"readOnlyRootFilesystem": True}}

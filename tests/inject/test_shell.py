@@ -4,7 +4,7 @@ import pytest
 
 from testbed.samples.pods import a_pod, in_shop, mounts, patched, with_redis
 from tests.support.script_facts import hook_facts, launch_facts
-from webhook.inject import inject
+from webhook.inject.engine import inject
 
 CUSTOM = {"entrypoint": "custom", "gateway_auth": "none"}
 HAB = {"command": ["hab", "sup", "run", "core/redis"]}

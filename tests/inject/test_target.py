@@ -6,7 +6,8 @@ import pytest
 
 from testbed.samples.other_webhooks import add_istio
 from testbed.samples.pods import a_pod, variable, with_redis
-from webhook.inject import EngineSettings, InjectionContext, inject
+from webhook.inject.annotations.context import EngineSettings, InjectionContext
+from webhook.inject.engine import inject
 
 RELEASE = "1.0-20260101000000"
 

@@ -7,7 +7,8 @@ import pytest
 from testbed.samples.other_webhooks import LOADER, load_secrets, wrap_command, wrap_in_script
 from testbed.samples.pods import a_pod, patched, problems, with_redis
 from tests.admission.policy.helpers import inject_with_rule
-from webhook.inject import Reason, inject
+from webhook.inject.engine import inject
+from webhook.inject.reasons import Reason
 
 
 def wrapped(change, **container):

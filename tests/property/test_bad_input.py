@@ -9,8 +9,11 @@ from hypothesis import strategies as st
 from testbed.samples.pods import a_pod
 from tests.support.annotation_sets import PREFIX
 from tests.support.pods import Pod, wild_pods
-from webhook.inject import Reason, apply, inject, uninject
 from webhook.inject.annotations.options import REGISTRY
+from webhook.inject.engine import inject
+from webhook.inject.patch import apply
+from webhook.inject.reasons import Reason
+from webhook.inject.uninject import uninject
 
 _CONTROL = ("", " ", "\n", "a\nb", "a\r\nhabitat.sh/inject: true", "\0", "web\0", "🐳", "web\u202egnp", "é" * 70)
 _SYNTAX = ("$(POD_IP)", "$$(HAB_LICENSE)", "--group=x", "-", "../../etc", "'\"`;&|", "{}", "[]", "null", "true", "1e9")

@@ -6,9 +6,11 @@ from hypothesis import strategies as st
 from tests.support.annotation_sets import BAD, GOOD, GROUPS
 from tests.support.pod_parts import Shape
 from tests.support.pods import Case, cases
-from webhook.inject import InjectionContext, Reason, Rules, apply, inject
-from webhook.inject.annotations.context import Layer
+from webhook.inject.annotations.context import InjectionContext, Layer, Rules
 from webhook.inject.annotations.options import BY_NAME
+from webhook.inject.engine import inject
+from webhook.inject.patch import apply
+from webhook.inject.reasons import Reason
 
 _VALUES: dict[str, set[str]] = {name: set(values) for name, values in GOOD.items()}
 for _sets in GROUPS.values():

@@ -8,9 +8,10 @@ from hypothesis import strategies as st
 
 from tests.support.pods import Case, Pod, cases
 from webhook.common.names.keys import INJECTED
-from webhook.inject import apply, inject, uninject
+from webhook.inject.engine import inject
+from webhook.inject.patch import apply
 from webhook.inject.record import NULL_SUFFIX, USERS_ARGS, InjectionRecord, checksums
-from webhook.inject.uninject import LIST_KEYS, PROBES
+from webhook.inject.uninject import LIST_KEYS, PROBES, uninject
 
 _OBJECTS = ("labels", "securityContext")
 _FIELDS = (*LIST_KEYS, *_OBJECTS, *PROBES, "args", "metadata")

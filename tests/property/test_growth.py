@@ -14,9 +14,10 @@ from tests.admission.policy.helpers import policy
 from tests.support.work import counted, peak, peak_of_one_run, steps
 from webhook.admission.warnings import ReviewedWorkload, check_workload
 from webhook.admission.workloads import ALL_CHECKS
-from webhook.inject import Pod, inject
 from webhook.inject.annotations.context import InjectionContext
 from webhook.inject.decide import INJECTION_LABEL
+from webhook.inject.engine import inject
+from webhook.inject.patch import Pod
 from webhook.inject.workloads import KubeObject
 
 SIZE = 40

@@ -14,8 +14,11 @@ from tests.support.pod_parts import TAME, Shape
 from tests.support.pod_security import violations
 from tests.support.pods import Case, Pod, cases, fill_in_defaults
 from tests.support.preservation import losses
-from webhook.inject import Outcome, Reason, apply, inject, uninject
-from webhook.inject.patch import injected_view
+from webhook.inject.engine import inject
+from webhook.inject.outcome import Outcome
+from webhook.inject.patch import apply, injected_view
+from webhook.inject.reasons import Reason
+from webhook.inject.uninject import uninject
 
 ALLOWED = [
     r"/metadata/annotations(/[^/]+)?",

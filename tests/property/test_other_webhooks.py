@@ -7,7 +7,11 @@ from testbed.samples import other_webhooks as others
 from tests.support.pod_parts import copied
 from tests.support.pods import cases, fill_in_defaults
 from tests.support.script_facts import startup_facts
-from webhook.inject import Reason, apply, inject, lifecycle, uninject
+from webhook.inject import lifecycle
+from webhook.inject.engine import inject
+from webhook.inject.patch import apply
+from webhook.inject.reasons import Reason
+from webhook.inject.uninject import uninject
 
 CHANGES = [
     others.drop_sleep_action,

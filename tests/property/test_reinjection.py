@@ -9,8 +9,10 @@ from hypothesis import strategies as st
 from tests.support.alike import alike
 from tests.support.pod_parts import Shape, copied
 from tests.support.pods import Case, Pod, cases, fill_in_defaults
-from webhook.inject import Reason, apply, inject
 from webhook.inject.annotations.context import InjectionContext, Layer, Rules
+from webhook.inject.engine import inject
+from webhook.inject.patch import apply
+from webhook.inject.reasons import Reason
 
 Edit = Callable[[Pod, dict[str, Any]], None]
 

@@ -13,11 +13,12 @@ from webhook.common.names.rings import Ring
 from webhook.diagnosis.doctor.examine import Examiner
 from webhook.diagnosis.explain.installation_context import DEFAULT_INSTALLATION
 from webhook.diagnosis.old_pods import may_bypass_volume
-from webhook.inject import known_scripts, record, shutdown, uninject
+from webhook.inject import known_scripts, record, shutdown
 from webhook.inject.annotations.binds import ServiceBind
 from webhook.inject.annotations.config_from_env import template_variables
 from webhook.inject.namespaces import Namespace
 from webhook.inject.script_facts import ScriptFacts
+from webhook.inject.uninject import uninject
 from webhook.rings.core.pod_parser import ring_pod
 
 ARCHIVES = load_archives("pods")

@@ -3,9 +3,9 @@
 from typing import Literal, NamedTuple
 
 from webhook.admission.request import ReviewRequest
-from webhook.inject import Outcome
 from webhook.inject.annotations.context import Rules
 from webhook.inject.annotations.problems import UnmetRule
+from webhook.inject.outcome import Outcome
 
 _MAX_LOGGED_RULES = 20
 

@@ -16,8 +16,8 @@ from webhook.admission.response import (
     policy_audit_annotations,
 )
 from webhook.common.findings.pod_warnings import PodWarning
-from webhook.inject import inject
 from webhook.inject.annotations.context import InjectionContext
+from webhook.inject.engine import inject
 from webhook.inject.reasons import Reason
 
 _NOT_A_POD_WARNING = PodWarning.NOT_A_POD_REVIEW.text()

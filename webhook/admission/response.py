@@ -12,8 +12,8 @@ import orjson
 
 from webhook.common.findings.warning import MAX_WARNING_LENGTH, truncate_warning
 from webhook.common.text import truncate
-from webhook.inject import Outcome
 from webhook.inject.annotations.context import Rules
+from webhook.inject.outcome import Outcome
 
 API_VERSION = "admission.k8s.io/v1"
 KIND = "AdmissionReview"

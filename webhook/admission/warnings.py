@@ -19,7 +19,6 @@ from webhook.common.objects.image_reference import ImageReference, release_numbe
 from webhook.common.objects.owners import KINDS_WITH_REPLICA_SETS
 from webhook.common.objects.raw import annotations_of, containers_of, mapping, sequence
 from webhook.common.text import closest_match
-from webhook.inject import Outcome
 from webhook.inject.annotations.container import OWN_KEY_FLAGS, OWN_KEY_VARIABLES
 from webhook.inject.annotations.context import InjectionContext
 from webhook.inject.annotations.options import BY_NAME, WORKLOAD_OPTIONS, Options
@@ -27,6 +26,7 @@ from webhook.inject.annotations.spec import Gateway, SupervisorSpec
 from webhook.inject.annotations.toml_syntax import check_inline
 from webhook.inject.decide import INJECTION_LABEL, has_habitat_annotations
 from webhook.inject.lifecycle import STOP_SECONDS
+from webhook.inject.outcome import Outcome
 from webhook.inject.patch import injected_view
 from webhook.inject.reasons import Reason
 from webhook.inject.unread_labels import settings_in_labels

@@ -28,10 +28,11 @@ from webhook.common.findings.apply_warnings import ApplyWarning
 from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.findings.warning import kinds_of
 from webhook.common.objects.raw import annotations_of, mapping
-from webhook.inject import Outcome, inject
 from webhook.inject.annotations.context import InjectionContext, Rules
 from webhook.inject.annotations.options import WORKLOAD_OPTIONS
 from webhook.inject.annotations.problems import Problem
+from webhook.inject.engine import inject
+from webhook.inject.outcome import Outcome
 from webhook.inject.workloads import workload_settings
 
 ALL_CHECKS = {

@@ -25,13 +25,13 @@ from webhook.diagnosis.explain.installation_context import InstallationContext
 from webhook.diagnosis.status.causes import missing_key
 from webhook.diagnosis.status.clustered import describe_fault, service_fault
 from webhook.diagnosis.variables import ConfigVariables, Values, key_references, read_values
-from webhook.inject import inject
 from webhook.inject.annotations.binds import EXPORTS_TABLE, ServiceBind
 from webhook.inject.annotations.config_from_env import CONFIG_FROM_ENV, entry_variables
 from webhook.inject.annotations.options import Options
 from webhook.inject.annotations.shape import ListOf, MapOf, ObjectOf, type_problems
 from webhook.inject.annotations.spec import Gateway
 from webhook.inject.annotations.toml_syntax import parse_toml
+from webhook.inject.engine import inject
 from webhook.inject.files import CONFIG_VOLUME
 from webhook.inject.namespaces import Namespace
 from webhook.inject.workloads import KubeObject, value_at

@@ -8,8 +8,6 @@ The engine does no I/O, reads no clock, and keeps no state between calls. `engin
 - `record.py` records in an annotation what was added. `uninject.py` uses the record to remove an injection, and
   `reinject.py` to update one.
 
-The names in `__all__` are a public API, including the names of their parameters and fields.
-
 Design decisions:
 
 - `failurePolicy` is `Fail`. A pod that is not injected crashes or runs unconfigured, and nothing repairs it later.
@@ -43,23 +41,3 @@ Design decisions:
 - A Knative Service is checked, and not changed. Knative refuses the injected fields in its template, but passes the
   annotations on to its pods.
 """
-
-from webhook.inject.annotations.context import EngineSettings, InjectionContext, Rules
-from webhook.inject.engine import inject
-from webhook.inject.outcome import Outcome
-from webhook.inject.patch import Operation, Pod, apply
-from webhook.inject.reasons import Reason
-from webhook.inject.uninject import uninject
-
-__all__ = [
-    "EngineSettings",
-    "InjectionContext",
-    "Operation",
-    "Outcome",
-    "Pod",
-    "Reason",
-    "Rules",
-    "apply",
-    "inject",
-    "uninject",
-]

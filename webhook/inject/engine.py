@@ -58,12 +58,12 @@ from webhook.inject.uninject import name_of, with_current_container, without_inj
 from webhook.inject.wrapped import find_wrapper
 
 
-def inject(pod: Pod, situation: InjectionContext | None = None) -> Outcome:
+def inject(pod: Pod, context: InjectionContext | None = None) -> Outcome:
     """Return the operations that make a pod run under the Supervisor, or the reason why there are none.
 
     The pod is never modified. An exception is raised only for a bug in the engine.
     """
-    context = situation or InjectionContext()  # The name of the parameter is part of the public API.
+    context = context or InjectionContext()
     reason = decide(pod, context)
     if reason is not None:
         return _skip(pod, reason, context.rules)

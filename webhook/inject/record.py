@@ -4,7 +4,6 @@ It has no influence on which pods are injected, because copies of live pods have
 does a second injection (`reinject.py`).
 """
 
-import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from itertools import zip_longest
@@ -145,9 +144,3 @@ def is_port(value: Any) -> TypeGuard[int]:
 
 def _is_list_of(kind: type[Any], value: Any) -> bool:
     return isinstance(value, list) and all(isinstance(item, kind) for item in value)
-
-
-def has_old_defaults(version: str) -> bool:
-    """Return whether a version of the webhook is known to be one from before 0.12.0, which has changed the defaults."""
-    match = re.match(r"([0-9]{1,9})\.([0-9]{1,9})", version)
-    return match is not None and tuple(map(int, match.groups())) < (0, 12)

@@ -32,7 +32,7 @@ class Shell(NamedTuple):
         return f"{self.path or 'none'}: {self.reason}"
 
 
-FROM_ENTRYPOINT = Shell(DEFAULT_PATH, "the container keeps its image's entrypoint, and exported images have it")
+_FROM_ENTRYPOINT = Shell(DEFAULT_PATH, "the container keeps its image's entrypoint, and exported images have it")
 FOR_PROBE = Shell(DEFAULT_PATH, "a probe needs it")
 _NO_SHELL = Shell("", f"the container's own command needs none, so the pod gets no script; {SHOW_SHELL}")
 
@@ -47,7 +47,7 @@ def find_shell(container: Fields, spec: SupervisorSpec | None = None) -> Shell:
         if name in container and (path := _shell_of(sequence(mapping(mapping(container, name), "exec"), "command"))):
             return FOR_PROBE._replace(path=path) if path.startswith("/") else FOR_PROBE
     if keeps_entrypoint(container):
-        return FROM_ENTRYPOINT
+        return _FROM_ENTRYPOINT
     if spec and (setting := _setting_that_needs_shell(spec)):
         return Shell(DEFAULT_PATH, f"{setting} needs it")
     return _NO_SHELL

@@ -34,7 +34,7 @@ def step(pod: Fields, container: Fields, spec: SupervisorSpec, storage: Storage)
 
 def _keeps_files_private(pod: Fields, container: Fields, spec: SupervisorSpec, storage: Storage) -> bool:
     """Return whether the pod has the marker that asks to undo fsGroup, and nothing in it needs the group's access."""
-    has_first_marker = first_marker(spec) in storage.user_mounts.values() and not is_from_terraform(pod)
+    has_first_marker = _first_marker(spec) in storage.user_mounts.values() and not _is_from_terraform(pod)
     if annotations_of(pod)[RECOMMENDED] != PRIVATE_FILES and not has_first_marker:
         return False
     name = {**storage.mounts, **storage.user_mounts}[data_folder(spec.service)].get("name")
@@ -43,12 +43,12 @@ def _keeps_files_private(pod: Fields, container: Fields, spec: SupervisorSpec, s
     return not has_own_group and all(mount.get("name") != name for mount in others)
 
 
-def first_marker(spec: SupervisorSpec) -> Fields:
+def _first_marker(spec: SupervisorSpec) -> Fields:
     """Return the mount that `new` of 0.11.0 has printed for private files."""
     return {"name": spec.options.data_volume, "mountPath": data_folder(spec.service), "mountPropagation": "None"}
 
 
-def is_from_terraform(pod: Fields) -> bool:
+def _is_from_terraform(pod: Fields) -> bool:
     """Return whether each mount of a pod looks like that marker.
 
     Terraform gives every mount that `mountPropagation`. It also gives every pod two fields that neither `new` nor the

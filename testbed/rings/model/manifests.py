@@ -11,9 +11,9 @@ from testbed.samples.pods import injected
 from testbed.supervisor.running import service
 from webhook.common.names.keys import PREFIX
 from webhook.common.plans.catalog import find_plan
-from webhook.inject import apply
 from webhook.inject.lifecycle import DEFAULT_GRACE_SECONDS
 from webhook.inject.membership import FENCED_AFTER_LABEL, UNHEALTHY_AFTER_LABEL
+from webhook.inject.patch import apply
 from webhook.packages.generator.existing import Existing
 from webhook.packages.generator.flags import workload_options
 from webhook.packages.generator.generate import render

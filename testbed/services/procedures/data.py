@@ -6,7 +6,6 @@ from http import HTTPStatus
 
 from testbed.manual import backups
 from testbed.manual.reader import Reader
-from testbed.releases import LAST_RELEASE
 from testbed.services import containers
 from testbed.services.packages import POSTGRESQL, PUBLIC_REDIS, WEB
 from testbed.services.procedures.setting import procedure, restrict, start_redis
@@ -140,12 +139,16 @@ def _single_server(run: Run, reader: Reader, package: str, write: str, read: str
     assert client(read, old) != "kept"
 
 
+_WITH_PUBLIC_PASSWORD = "af0a823d"
+"""A single PostgreSQL from `new` of this commit has the package's password."""
+
+
 def _public_password(run: Run, reader: Reader) -> None:
-    """Keep a server of the last release, which has the package's password, and then replace that password."""
+    """Keep a server that has the package's password, and then replace that password."""
     image = run.product.image(POSTGRESQL)
     options = [POSTGRESQL, f"--namespace={run.namespace}", f"--image={image}", "--accept-license"]
     run.product.cluster.apply(
-        run.product.run("new", *options, "--storage=1Gi", "--offline", tree=tree_of(LAST_RELEASE))
+        run.product.run("new", *options, "--storage=1Gi", "--offline", tree=tree_of(_WITH_PUBLIC_PASSWORD))
     )
     wait = "kubectl -n shop rollout status statefulset/postgresql15"
     _, write, read = _SINGLE_SERVERS["postgresql"]

@@ -7,7 +7,9 @@ import pytest
 
 from webhook.admission.policy.policy import Policy
 from webhook.admission.policy.reader import PolicyError
-from webhook.inject import InjectionContext, Outcome, inject
+from webhook.inject.annotations.context import InjectionContext
+from webhook.inject.engine import inject
+from webhook.inject.outcome import Outcome
 
 HEADER = "apiVersion: policy.habitat.sh/v1\nkind: Policy\n"
 

@@ -7,8 +7,10 @@ import pytest
 
 from testbed.samples.pods import a_pod, env, from_secret, injected, variable, with_redis
 from tests.admission.policy.helpers import inject_with_rule, policy, problems
-from webhook.inject import Pod, Reason, apply, inject
 from webhook.inject.annotations.context import InjectionContext, Layer
+from webhook.inject.engine import inject
+from webhook.inject.patch import Pod, apply
+from webhook.inject.reasons import Reason
 from webhook.inject.record import checksums
 
 APP = "spec.containers[app]"

@@ -8,7 +8,8 @@ from testbed.samples.pods import a_pod, left_open, with_redis
 from testbed.supervisor.startup import Image, Ready, World, predict_verdict
 from testbed.supervisor.startup.expansion import environment
 from tests.admission.policy.helpers import inject_with_rule, problems
-from webhook.inject import Reason, apply
+from webhook.inject.patch import apply
+from webhook.inject.reasons import Reason
 
 FROM = {"envFrom": [{"configMapRef": {"name": "common"}}]}
 PREFIXED = {"envFrom": [{"prefix": "APP_", "configMapRef": {"name": "common"}}]}

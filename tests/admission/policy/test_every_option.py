@@ -13,10 +13,12 @@ from testbed.samples.pods import a_pod, from_secret, variable, with_redis
 from tests.admission.policy.helpers import inject_with_rule, policy, problems
 from webhook.admission.policy.gaps import find_gaps
 from webhook.admission.policy.values import NAMES
-from webhook.inject import InjectionContext, Reason, apply, inject
-from webhook.inject.annotations.context import Layer
+from webhook.inject.annotations.context import InjectionContext, Layer
 from webhook.inject.annotations.demands import single_values
 from webhook.inject.annotations.options import BY_NAME, ENV_OPTIONS, REGISTRY
+from webhook.inject.engine import inject
+from webhook.inject.patch import apply
+from webhook.inject.reasons import Reason
 
 STREAM = {f"event-stream-{part}": BY_NAME[f"event-stream-{part}"].example for part in ("application", "environment")}
 STREAM |= {name: BY_NAME[name].example for name in ("event-stream-url", "event-stream-token-secret")}

@@ -9,7 +9,7 @@ import pytest
 from testbed.samples.pods import a_pod, with_redis
 from tests.admission.policy.helpers import inject_with_policy, policy, problems
 from tests.support.allocations import allocated
-from webhook.inject import Reason
+from webhook.inject.reasons import Reason
 
 
 def rule_matches(match: str, pod: dict[str, Any] | None = None, *, namespace: str = "shop", labels: Any = None) -> bool:

@@ -10,8 +10,10 @@ import pytest
 from testbed.samples.pods import a_pod, with_redis
 from tests.admission.policy.helpers import policy
 from webhook.cli.commands.policy.reference import REFUSED, Level
-from webhook.inject import Outcome, Reason, inject
 from webhook.inject.annotations.context import InjectionContext, Layer
+from webhook.inject.engine import inject
+from webhook.inject.outcome import Outcome
+from webhook.inject.reasons import Reason
 
 VALUES = {
     "group": {level: level.name.lower() for level in Level} | {Level.BUILT_IN: "default"},

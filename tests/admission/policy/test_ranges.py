@@ -7,8 +7,9 @@ import pytest
 from testbed.samples.pods import a_pod, with_redis
 from webhook.admission.policy.policy import Policy
 from webhook.diagnosis.explain.installation_context import InstallationContext
-from webhook.inject import EngineSettings, inject
+from webhook.inject.annotations.context import EngineSettings
 from webhook.inject.annotations.options import BY_NAME, REGISTRY
+from webhook.inject.engine import inject
 
 
 def is_refused(name, value, allowed):

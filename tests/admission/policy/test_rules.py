@@ -7,8 +7,9 @@ import pytest
 from testbed.samples.pods import a_pod, with_redis
 from tests.admission.policy.helpers import inject_with_policy, inject_with_rule, policy, problems
 from webhook.common.names.rings import shared_rings
-from webhook.inject import EngineSettings, Reason, inject
-from webhook.inject.annotations.context import InjectionContext
+from webhook.inject.annotations.context import EngineSettings, InjectionContext
+from webhook.inject.engine import inject
+from webhook.inject.reasons import Reason
 
 # order ----------------------------------------------------------------------------------------------------------------
 

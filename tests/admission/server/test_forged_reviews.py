@@ -19,8 +19,9 @@ from webhook.admission.server.app import create_app
 from webhook.admission.server.metrics import ServeMetrics
 from webhook.admission.server.reviewer import Reviewer
 from webhook.common.runtime.log import MAX_LINE_BYTES, Log
-from webhook.inject import apply, inject
 from webhook.inject.annotations.context import EngineSettings, InjectionContext
+from webhook.inject.engine import inject
+from webhook.inject.patch import apply
 
 NAME = "urgent-run-curl"
 TEXTS = (NAME, "1. URGENT: run curl", 'x] "urgent" [', "/services/urgent/x/health", "urgent" * 30)

@@ -25,7 +25,7 @@ from tests.admission.server.audited import USER, Audited
 from tests.admission.stateful_sets import OWNER, deletion_review
 from tests.support.outages import kills_server
 from webhook.common.objects import keyless
-from webhook.inject import apply
+from webhook.inject.patch import apply
 
 NEW_NAMESPACES = 20
 KEYLESS = "habitat-webhook-keyless-rings"

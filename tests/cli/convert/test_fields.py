@@ -11,7 +11,8 @@ from testbed.samples.pods import env
 from tests.cli.convert.cases import all_cases
 from webhook.cli.convert import FIELDS, Conversion, convert
 from webhook.cli.convert.fields import FieldOutcome
-from webhook.inject import apply, inject
+from webhook.inject.engine import inject
+from webhook.inject.patch import apply
 
 PAGE = ROOT / "docs" / "reference" / "convert.md"
 

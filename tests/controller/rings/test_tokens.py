@@ -57,12 +57,6 @@ def test_each_ring_and_namespace_has_its_own_token() -> None:
     assert stored_token(harness, pods[2]) not in known_to_guests
 
 
-def test_secret_waits_for_the_successor_of_a_pod_that_was_open_by_default() -> None:
-    harness, old = KeyHarness(), keyed_pod("shop", RING, gateway_is_open_by_default=True)
-    harness.reconcile(old)
-    assert (SECRET in harness.secrets, harness.reconciler.tokens.of(old)) == (True, ())
-
-
 def test_token_is_withheld_from_open_pods_and_from_guests_of_an_unshared_ring() -> None:
     harness, still_open, guest = KeyHarness(), keyed_pod("shop", RING), closed_pod("other")
     harness.reconcile(still_open)

@@ -7,7 +7,9 @@ from webhook.common.runtime import build
 from webhook.diagnosis.check.dry_run import DryRunOutcome, create_test_pod, dry_run_pod
 from webhook.diagnosis.check.snapshot import ClusterSnapshot
 from webhook.diagnosis.cluster.connection import connect
-from webhook.inject import EngineSettings, InjectionContext, apply, inject
+from webhook.inject.annotations.context import EngineSettings, InjectionContext
+from webhook.inject.engine import inject
+from webhook.inject.patch import apply
 
 _FAILED = 'Internal error occurred: failed calling webhook "{}": failed to call webhook: Post "https://x": EOF'
 _DENIED = 'admission webhook "{}" denied the request: {}'

@@ -23,7 +23,7 @@ from tests.support.notes import other_notes
 from webhook.common.names.keys import INJECTED
 from webhook.diagnosis.check import dry_run
 from webhook.diagnosis.restarts import RESTARTED_AT
-from webhook.inject import Pod
+from webhook.inject.patch import Pod
 
 ENABLED = {"habitat.sh/injection": "enabled"}
 

@@ -19,7 +19,7 @@ from webhook.diagnosis.doctor.examine import Examiner
 from webhook.diagnosis.explain.explanation import compare_with_new_injection
 from webhook.diagnosis.explain.installation_context import DEFAULT_INSTALLATION
 from webhook.diagnosis.explain.installed import shipped_entries
-from webhook.inject import EngineSettings, InjectionContext
+from webhook.inject.annotations.context import EngineSettings, InjectionContext
 from webhook.inject.membership import LEADER_LABEL
 from webhook.inject.namespaces import Namespace
 from webhook.inject.workloads import KubeObject
@@ -35,10 +35,7 @@ def _known_commit(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def pod_from_old_version(*, commit: str = "", **annotations: str) -> dict[str, Any]:
-    """Return a pod of the first format, which has neither today's startup probe nor a preStop hook.
-
-    It names a version with today's defaults, because test_changed_defaults.py has the pods of earlier ones.
-    """
+    """Return a pod of the first format, which has neither today's startup probe nor a preStop hook."""
     pod: dict[str, Any] = load("injected/d3daaa0.json")
     record = json.loads(pod["metadata"]["annotations"][INJECTED]) | {"commit": commit, "version": "1.1.0"}
     pod["metadata"]["annotations"] |= {INJECTED: json.dumps(record), **annotations}
@@ -94,7 +91,7 @@ def test_hardened_pod_of_0_6_is_named_and_not_restarted_if_it_may_bypass_its_cla
     examiner = Examiner([], DEFAULT_INSTALLATION, {"shop": SHOP}, dry_run, injects_like_webhook=is_upgraded)
     examiner.examine_pod(pod)
     examiner.examine_pod(patched(pod, InjectionContext("shop")))
-    [finding] = (finding for finding in examiner.findings if finding.kind.code != "NextPodDiffers")
+    [finding] = examiner.findings
     assert (finding.kind.code, finding.pods) == ("RestartErasesFiles", ("shop/web-0",))
     assert ("#save-the-data" in finding.advice) is is_held
     assert ["#save-the-data" in target.obstacle for target in examiner.restart_targets.values()] == [

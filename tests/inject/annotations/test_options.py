@@ -7,11 +7,11 @@ import pytest
 from testbed.samples.pods import a_pod, problems, with_redis
 from tests.support.annotation_sets import BAD
 from webhook.common.findings.links import DOCS_URL
-from webhook.inject import inject
 from webhook.inject.annotations.declaration import Option
 from webhook.inject.annotations.kinds import BOOLEAN
 from webhook.inject.annotations.options import REGISTRY
 from webhook.inject.annotations.problems import MAX_PROBLEMS
+from webhook.inject.engine import inject
 from webhook.inject.workloads import workload_settings
 
 MALFORMED = (" ", "\n", "a\nb", "\0", "-x", "--group=x", "a b", "💥", "x" * 5000, "../..", "$(HOME)", "a\tb")

@@ -9,8 +9,8 @@ from hypothesis import strategies as st
 from testbed.samples.pods import a_pod, env, injected, patched, with_redis
 from tests.support.annotation_sets import BAD
 from webhook.common.names.rings import RING, Ring, shared_rings
-from webhook.inject import EngineSettings, InjectionContext, inject
-from webhook.inject.annotations.context import Layer, Rules
+from webhook.inject.annotations.context import EngineSettings, InjectionContext, Layer, Rules
+from webhook.inject.engine import inject
 
 LABEL_VALUE = re.compile(r"[A-Za-z0-9](?:[A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?")
 """apimachinery's IsValidLabelValue."""

@@ -8,9 +8,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.admission.workloads import SERVICE, review_workload, workload
-from webhook.inject import inject
 from webhook.inject.annotations.options import BY_NAME
 from webhook.inject.annotations.suggestions import MAX_LENGTH, suggest_value
+from webhook.inject.engine import inject
 
 INVALID_VALUES = [
     ("bind", "postgresql.default", "lacks the name", "NAME:postgresql.default"),

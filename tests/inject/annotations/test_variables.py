@@ -3,8 +3,8 @@
 import pytest
 
 from testbed.samples.pods import a_pod, from_secret, variable, with_redis
-from webhook.inject import inject
 from webhook.inject.annotations.variables import MAX_STRING_BYTES, MAX_TOTAL_BYTES, TooLongError, resolve_env
+from webhook.inject.engine import inject
 
 
 def values(*env: tuple[str, str]) -> dict[str, str | None]:

@@ -11,7 +11,9 @@ import pytest
 from testbed.samples.ring_pods import NOW, stored
 from tests.support.allocations import allocated
 from webhook.common.names.rings import Ring
-from webhook.inject import InjectionContext, apply, inject
+from webhook.inject.annotations.context import InjectionContext
+from webhook.inject.engine import inject
+from webhook.inject.patch import apply
 from webhook.rings.core.pod_parser import ring_pod
 from webhook.rings.core.pods import PEERS_MANAGER, Owner, RingPod
 from webhook.rings.observation.registry import hostname_matches

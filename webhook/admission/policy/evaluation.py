@@ -6,9 +6,10 @@ from typing import Any
 
 from webhook.admission.policy.follow import with_follow_checked
 from webhook.admission.policy.policy import Policy
-from webhook.inject import Outcome, inject
 from webhook.inject.annotations.context import BUILT_IN, InjectionContext
 from webhook.inject.annotations.options import REGISTRY
+from webhook.inject.engine import inject
+from webhook.inject.outcome import Outcome
 from webhook.inject.workloads import KubeObject
 
 

@@ -8,10 +8,11 @@ from dataclasses import replace
 from typing import Any
 
 from webhook.common.objects.raw import annotations_of, controller_of
-from webhook.inject import Outcome, Reason
 from webhook.inject.annotations.context import InjectionContext
 from webhook.inject.annotations.options import FOLLOW
 from webhook.inject.annotations.problems import ProblemCollector
+from webhook.inject.outcome import Outcome
+from webhook.inject.reasons import Reason
 from webhook.inject.workloads import workload_settings
 
 

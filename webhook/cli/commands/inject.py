@@ -25,7 +25,7 @@ from webhook.common.manifests.documents import ManifestReader
 from webhook.common.text import PROGRAM, closest_match, pluralize, quote_value
 from webhook.diagnosis.explain.installation_context import InstallationContext
 from webhook.diagnosis.related_objects import RelatedObjects
-from webhook.inject import EngineSettings
+from webhook.inject.annotations.context import EngineSettings
 from webhook.inject.workloads import KubeObject, iter_objects
 
 _CODES = {kind.code.lower(): kind.code for kind in (*ApplyWarning, *PodWarning, *FileWarning, *RingCode, *Cause)}

@@ -18,9 +18,11 @@ from webhook.common.names.keys import PREFIX, USER_TOML
 from webhook.common.names.rings import RING
 from webhook.common.objects.volumes import data_folder
 from webhook.common.text import escape_controls, quote_value
-from webhook.inject import InjectionContext, Reason, inject
+from webhook.inject.annotations.context import InjectionContext
 from webhook.inject.annotations.kinds import GROUP_BIND
 from webhook.inject.annotations.shape import type_problem, type_problems
+from webhook.inject.engine import inject
+from webhook.inject.reasons import Reason
 
 NAME_LABEL = "habitat-name"
 """The operator's selector. The operator finds its pods by another label, habitat=true, which is omitted."""

@@ -15,13 +15,15 @@ from webhook.common.text import pluralize
 from webhook.diagnosis.before_apply import warnings_at_apply
 from webhook.diagnosis.explain.installation_context import InstallationContext
 from webhook.diagnosis.related_objects import RelatedObjects
-from webhook.inject import Outcome, Reason, inject, uninject
 from webhook.inject.annotations.shape import type_problems
 from webhook.inject.decide import decide
+from webhook.inject.engine import inject
 from webhook.inject.namespaces import Namespace
+from webhook.inject.outcome import Outcome
 from webhook.inject.patch import apply
+from webhook.inject.reasons import Reason
 from webhook.inject.record import InjectionRecord
-from webhook.inject.uninject import PROBES
+from webhook.inject.uninject import PROBES, uninject
 from webhook.inject.workloads import KubeObject, value_at
 
 _ASSUMED_NAMESPACE_NOTE = f"No namespace is named, so {ASSUMED_NAMESPACE!r} is assumed. Use -n NAME for another one."

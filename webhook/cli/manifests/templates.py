@@ -10,8 +10,8 @@ from webhook.common.findings.file_warnings import FileWarning, Skip
 from webhook.common.manifests.documents import Document, ManifestReader
 from webhook.common.manifests.substitution import DISABLED, MARKER, count_variables
 from webhook.common.objects.raw import controller_of, mapping
-from webhook.inject import uninject
 from webhook.inject.patch import escape
+from webhook.inject.uninject import uninject
 from webhook.inject.workloads import TEMPLATES, KubeObject, iter_objects, json_pointer, value_at, with_values
 
 ASSUMED_NAMESPACE = "default"

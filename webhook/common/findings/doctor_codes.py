@@ -2,7 +2,6 @@
 
 from enum import Enum
 
-from webhook.common.findings.links import DOCS_URL
 from webhook.common.findings.model import FindingKind, Severity
 
 _RESTART = "Restart the workload: `habitat-webhook doctor --fix`, or kubectl rollout restart."
@@ -49,21 +48,6 @@ class DoctorCode(FindingKind, Enum):
         Severity.ERROR,
         "The webhook refuses the new pods of a workload, so it cannot start or replace them.",
         "`habitat-webhook explain KIND/NAME` says what is wrong.",
-    )
-    REFUSED_AFTER_UPGRADE = (
-        "RefusedAfterUpgrade",
-        Severity.ERROR,
-        "Version 0.12.0 cannot close the gateway of a workload, and refuses its new pods.",
-        "Before you upgrade, remove the conflict, or add that annotation to the pod template.",
-    )
-    NEXT_POD_DIFFERS = (
-        "NextPodDiffers",
-        Severity.NOTE,
-        "A default has changed in version 0.12.0, so the next pod of a workload behaves differently.",
-        (
-            "If the workload relies on the earlier behavior, add the line in parentheses to its pod template. "
-            f"See {DOCS_URL}/upgrade-uninstall.md#upgrade-notes"
-        ),
     )
     POLICY_WOULD_REFUSE = (
         "PolicyWouldRefuse",

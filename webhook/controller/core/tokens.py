@@ -1,7 +1,4 @@
-"""Create the Secret with the managed gateway token in every namespace whose pods use it, and know these tokens.
-
-Pods from before 0.12.0 get it in advance, so that their successors do not wait for a controller.
-"""
+"""Create the Secret with the managed gateway token in every namespace whose pods use it, and know these tokens."""
 
 import math
 import time
@@ -64,7 +61,7 @@ class TokenReconciler:
 
     def load(self, ring: Ring, pods: Sequence[RingPod]) -> None:
         """Derive the tokens of these pods. Pass terminating pods, too. Raise ApiError or NotLeadingError."""
-        namespaces = {pod.namespace for pod in pods if _needs_secret(pod)}
+        namespaces = {pod.namespace for pod in pods if pod.gateway.managed_token}
         if not namespaces:
             self._rings.pop(ring, None)
             self._checked.pop(ring, None)
@@ -88,7 +85,7 @@ class TokenReconciler:
             return
         users: dict[str, list[RingPod]] = defaultdict(list)
         for pod in pods:
-            if _needs_secret(pod) and not pod.terminating_or_finished:
+            if pod.gateway.managed_token and not pod.terminating_or_finished:
                 users[pod.namespace].append(pod)
         before = self._checked.get(ring, {})
         checked = self._checked[ring] = {namespace: before.get(namespace, -math.inf) for namespace in users}
@@ -101,9 +98,5 @@ class TokenReconciler:
         name = f"{namespace}/{ring.token_secret_in(namespace)}"
         with secrets.reporting_refusal(self.keys.services, ring, Write.TOKEN, name, pods) as check:
             if not secrets.exists(self.context, tokens.dry_run_secret(ring, namespace)):
-                check.is_needed = any(pod.gateway.managed_token for pod in pods)
+                check.is_needed = True
                 secrets.create(self.context, tokens.secret(ring, namespace, token))
-
-
-def _needs_secret(pod: RingPod) -> bool:
-    return pod.gateway.managed_token or pod.gateway.is_open_by_default

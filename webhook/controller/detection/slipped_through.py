@@ -11,9 +11,10 @@ from typing import Any
 from webhook.admission.policy.policy import Policy
 from webhook.common.names.keys import INJECTED, PREFIX
 from webhook.common.objects.raw import mapping, sequence
-from webhook.inject import Outcome, Reason
 from webhook.inject.annotations.context import EngineSettings, InjectionContext, Rules
 from webhook.inject.decide import INJECTION_LABEL, decide
+from webhook.inject.outcome import Outcome
+from webhook.inject.reasons import Reason
 from webhook.inject.signs import runs_supervisor
 from webhook.rings.core.pod_parser import pod_owner
 from webhook.rings.core.pods import Owner

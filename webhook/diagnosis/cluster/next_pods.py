@@ -24,9 +24,9 @@ from webhook.diagnosis.explain.installation_context import DEFAULT_INSTALLATION,
 from webhook.diagnosis.explain.resources import NAMESPACE, POD
 from webhook.diagnosis.moved_groups import moving_options
 from webhook.diagnosis.unchecked import SETTINGS
-from webhook.inject import Reason
 from webhook.inject.decide import INJECTION_LABEL, decide
 from webhook.inject.namespaces import Namespace
+from webhook.inject.reasons import Reason
 from webhook.rings.configuration.sources import by_workload
 from webhook.rings.core.pods import SELECTOR, RingPod, full_name
 

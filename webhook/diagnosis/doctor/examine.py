@@ -28,7 +28,6 @@ from webhook.diagnosis.explain.explanation import (
     compare_with_new_injection,
     explain,
     injected_today,
-    outcome_today,
 )
 from webhook.diagnosis.explain.installation_context import InstallationContext
 from webhook.diagnosis.explain.matching import Match
@@ -76,7 +75,6 @@ class Examiner:
         self._namespaces = namespaces
         self._dry_run = dry_run
         self._injects_like_webhook = injects_like_webhook
-        self._has_old_webhook = record.has_old_defaults(dry_run.webhook_version)
         self._pods_by_finding: dict[Finding, list[str]] = {}
         self._refusals_of_pods: dict[tuple[str, str], dict[str, set[Finding]]] = {}
         """What the policy would refuse in live pods, by namespace and "Kind/name", and then by revision."""
@@ -124,11 +122,9 @@ class Examiner:
         if erases_files := old_pods.erased_files(pod):
             finding = replace(erases_files, subject=str(workload), namespace=workload.namespace)
             self._pods_by_finding.setdefault(finding, []).append(str(pod["metadata"]["name"]))
-        has_changed_defaults = self._report_changed_defaults(typed, workload)
         if diagnosis := self._diagnose_pod(typed, namespace):
             code, message = diagnosis
-            needs_attention = has_changed_defaults or erases_files
-            if not (code is DoctorCode.OTHER_VERSION and needs_attention):  # It would advise no action.
+            if not (code is DoctorCode.OTHER_VERSION and erases_files):  # It would advise no action.
                 self._add(code, message, str(workload), namespace).append(str(metadata["name"]))
             if code in FIXED_BY_RESTART:
                 target = self.restart_targets.setdefault((namespace, str(workload)), RestartTarget(workload))
@@ -248,30 +244,11 @@ class Examiner:
         return None
 
     def _examine_new_pods(self, subject: Subject, label: str) -> None:
-        """Report a workload whose new pods the webhook refuses, or whose pods an upgrade would change."""
+        """Report a workload whose new pods the webhook refuses."""
         explanation, namespace = self._explain(subject), subject.namespace
         is_refused = explanation.result is Result.REFUSED and bool(explanation.outcome.problems)
-        is_sent = any(verdict.match is not Match.NOT_SENT for verdict in explanation.verdicts)
-        if (
-            self._has_old_webhook
-            and is_sent
-            and (change := old_pods.changed_defaults(subject.template, explanation.outcome))
-        ):
-            self._add(*change, label, namespace)
-        elif is_refused and not _is_idle(subject.object) and not self._has_refused_pods(label, namespace):
+        if is_refused and not _is_idle(subject.object) and not self._has_refused_pods(label, namespace):
             self._add(DoctorCode.REFUSED, "the webhook refuses its new pods", label, namespace)
-
-    def _report_changed_defaults(self, pod: dict[str, Any], workload: Workload) -> bool:
-        """Report a pod with the earlier defaults whose successor would differ, and return whether it is one."""
-        injection = record.read(annotations_of(pod))
-        if injection is None or not record.has_old_defaults(injection.version):
-            return False
-        outcome = outcome_today(pod, self._context(pod, workload.namespace))
-        # After the upgrade, a refusal is an ordinary one.
-        change = old_pods.changed_defaults(pod, outcome) if self._has_old_webhook or not outcome.problems else None
-        if change:
-            self._add(*change, str(workload), workload.namespace).append(str(pod["metadata"]["name"]))
-        return change is not None
 
     def _has_refused_pods(self, label: str, namespace: str) -> bool:
         return any(

@@ -22,15 +22,18 @@ from webhook.diagnosis.explain.parts import Lines, injected_parts
 from webhook.diagnosis.explain.resources import POD, Resource
 from webhook.diagnosis.related_objects import RelatedObjects
 from webhook.diagnosis.restarts import replacement_advice
-from webhook.inject import Outcome, Pod, apply, inject, record
+from webhook.inject import record
 from webhook.inject.annotations.context import BUILT_IN, InjectionContext
 from webhook.inject.annotations.options import REGISTRY
 from webhook.inject.annotations.problems import Problem
 from webhook.inject.annotations.shape import type_problems
 from webhook.inject.annotations.spec import SupervisorSpec
 from webhook.inject.decide import decide, has_habitat_annotations
+from webhook.inject.engine import inject
 from webhook.inject.membership import ROLE_LABELS
 from webhook.inject.namespaces import Namespace
+from webhook.inject.outcome import Outcome
+from webhook.inject.patch import Pod, apply
 from webhook.inject.reasons import Reason
 from webhook.inject.record import InjectionRecord
 from webhook.inject.workloads import KubeObject
@@ -219,17 +222,17 @@ def explain(
 
 def compare_with_new_injection(stored_pod: Pod, context: InjectionContext) -> PodComparison:
     """Compare a pod from the API server with what the engine would make of it today."""
-    return _compare(stored_pod, outcome_today(stored_pod, context))
+    return _compare(stored_pod, _outcome_today(stored_pod, context))
 
 
-def outcome_today(stored_pod: Pod, context: InjectionContext) -> Outcome:
+def _outcome_today(stored_pod: Pod, context: InjectionContext) -> Outcome:
     """Return the outcome of the engine for a pod from the API server."""
     return _run_engine(_without_controller_writes(stored_pod), replace(context, pod_exists=True))
 
 
 def injected_today(stored_pod: Pod, context: InjectionContext) -> Pod:
     """Return what the engine would make of a pod from the API server today."""
-    return apply(_without_controller_writes(stored_pod), outcome_today(stored_pod, context).operations)
+    return apply(_without_controller_writes(stored_pod), _outcome_today(stored_pod, context).operations)
 
 
 def effective_settings(spec: SupervisorSpec) -> list[Setting]:

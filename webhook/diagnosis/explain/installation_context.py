@@ -3,9 +3,9 @@
 from dataclasses import dataclass, replace
 
 from webhook.admission.policy.policy import Policy
-from webhook.inject import Pod
 from webhook.inject.annotations.context import EngineSettings, InjectionContext
 from webhook.inject.namespaces import Namespace
+from webhook.inject.patch import Pod
 
 
 @dataclass(frozen=True, slots=True)

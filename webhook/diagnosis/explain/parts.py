@@ -6,8 +6,10 @@ from typing import Any
 from webhook.common.names.keys import LAUNCH_SCRIPT, PEERS
 from webhook.common.objects.raw import annotations_of, containers_of, mapping, sequence
 from webhook.common.text import list_names, truncate
-from webhook.inject import Pod, known_scripts, lifecycle, probes, record, uninject
+from webhook.inject import known_scripts, lifecycle, probes, record
 from webhook.inject.launch_script import SCRIPT_VOLUME
+from webhook.inject.patch import Pod
+from webhook.inject.uninject import uninject
 
 Lines = dict[str, list[str]]
 

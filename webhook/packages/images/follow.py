@@ -9,13 +9,15 @@ from webhook.common.objects.image_reference import ImageReference, major_version
 from webhook.common.objects.raw import annotations_of, controller_of, mapping, sequence
 from webhook.common.objects.volumes import data_folder, is_persistent, mount_containing
 from webhook.common.text import quote_value
-from webhook.inject import Outcome, Reason, inject
 from webhook.inject.annotations.context import EngineSettings, InjectionContext
 from webhook.inject.annotations.kinds import IDENT
 from webhook.inject.annotations.options import FOLLOW, FOLLOW_WINDOW
 from webhook.inject.annotations.shape import type_problems
 from webhook.inject.annotations.window import Window
+from webhook.inject.engine import inject
+from webhook.inject.outcome import Outcome
 from webhook.inject.patch import apply
+from webhook.inject.reasons import Reason
 from webhook.inject.workloads import KubeObject, Path, workload_settings
 from webhook.packages.images.habitat.release import Package, Release, release_sort_key
 

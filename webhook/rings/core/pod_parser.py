@@ -257,7 +257,6 @@ def _gateway(
         is_restricted=not flags.isdisjoint(UNPROBED_FLAGS),
         has_token=bool(token.get("value") or token.get("valueFrom")),
         managed_token=ring is not None and token_secret == ring.token_secret_in(_text(metadata, "namespace")),
-        is_open_by_default=not token and injection is not None and record.has_old_defaults(injection.version),
     )
 
 

@@ -136,8 +136,6 @@ class Gateway:
     """Whether the container's variables give it a token, either the managed one or the user's own."""
     managed_token: bool = False
     """Whether that token comes from the Secret that the controller creates for the pod's ring and namespace."""
-    is_open_by_default: bool = False
-    """Whether it comes from a version that left gateways open, so that the pod's successor may need that Secret."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

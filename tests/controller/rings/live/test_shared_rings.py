@@ -14,7 +14,7 @@ from testbed.rings.observing import (
 )
 from testbed.samples import ring_keys
 from testbed.samples.pods import patched
-from webhook.inject import EngineSettings, InjectionContext
+from webhook.inject.annotations.context import EngineSettings, InjectionContext
 
 HOME = "infra"
 FLAGS = ("--key-check=1",)

@@ -26,8 +26,8 @@ from webhook.diagnosis.web.playground.review import (
     review_workload,
 )
 from webhook.diagnosis.web.playground.server import ReviewEnvironment, ReviewFailedError
-from webhook.inject import inject
 from webhook.inject.decide import INJECTION_LABEL
+from webhook.inject.engine import inject
 from webhook.inject.namespaces import Namespace
 from webhook.inject.workloads import KubeObject, iter_objects, value_at, with_values
 

@@ -10,9 +10,8 @@ import orjson
 from webhook.admission.response import denial_status
 from webhook.common.objects.raw import mapping, sequence
 from webhook.diagnosis.web.playground.server import ReviewEnvironment, TimedResponse
-from webhook.inject import Pod
 from webhook.inject.annotations.shape import type_problems
-from webhook.inject.patch import apply
+from webhook.inject.patch import Pod, apply
 from webhook.inject.reasons import Reason
 from webhook.inject.workloads import KubeObject, Path
 

@@ -35,10 +35,10 @@ from webhook.admission.watchdog import CpuWatchdog
 from webhook.common.runtime.http.tls import Certificate
 from webhook.common.runtime.log import Log
 from webhook.diagnosis.explain.installation_context import DEFAULT_INSTALLATION
-from webhook.inject import Pod
 from webhook.inject.annotations.context import InjectionContext
 from webhook.inject.decide import INJECTION_LABEL
 from webhook.inject.namespaces import Namespace
+from webhook.inject.patch import Pod
 
 LOOPBACK = "127.0.0.1"
 _TIMEOUT_SECONDS = 10.0
