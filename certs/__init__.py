@@ -2,8 +2,8 @@
 
 `authority` creates a certificate authority (CA) and signs server certificates, which this package calls leaves.
 `authorities` and `leaf` define the content of the two Secrets, and `bundle` that of a caBundle. `rotation` is a pure
-function that returns the next write. `stores` reads and writes the Secrets.
-`dev` writes certificates to files for local development.
+function that returns the next write, given the times of `bundle_tracker`. `stores` reads and writes the Secrets. `dev`
+writes certificates to files for local development.
 
 Design decisions:
 

@@ -16,7 +16,8 @@ from selenium.webdriver.support.ui import Select, WebDriverWait
 from testbed import ROOT
 from testbed.browser import resize, start_browser, why_unavailable
 from testbed.samples.clusters import busy_cluster
-from webhook.diagnosis.web.dashboard.feed import Feed, create_dashboard_app
+from webhook.diagnosis.web.dashboard.app import create_dashboard_app
+from webhook.diagnosis.web.dashboard.feed import Feed
 from webhook.diagnosis.web.playground.page import create_playground_app
 from webhook.diagnosis.web.playground.server import cpu_watchdog, listening, serve_webhook
 

@@ -16,7 +16,7 @@ from testbed.image.base import write_base_image, write_bytecode_layer
 from tools.image.base import ImageBuildError, host_platform
 from tools.image.build import build_image
 from tools.image.sources import Archive
-from webhook.packages.images.oci import image
+from webhook.packages.images.oci import archive
 from webhook.packages.images.oci.image import Image, digest
 
 USER_ID = 65532
@@ -89,4 +89,4 @@ def image_name() -> str:
 def write_archive(path: Path) -> None:
     """Write the precompiled image as an archive that docker, kind, minikube, and ctr load."""
     with path.open("wb") as file:
-        image.write_archive(precompiled_image(), image_name(), file)
+        archive.write_archive(precompiled_image(), image_name(), file)

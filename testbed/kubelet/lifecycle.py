@@ -14,7 +14,7 @@ from testbed.supervisor.running.probes import Prober
 from testbed.supervisor.running.saved import SavedState
 from testbed.supervisor.running.supervisor import Supervisor
 from webhook.common.objects.raw import mapping
-from webhook.inject import known_scripts, probes, shutdown
+from webhook.inject import gateway_requests, known_scripts, shutdown
 from webhook.inject.lifecycle import sleep_seconds
 
 KILLED_EXIT_CODE = 137
@@ -401,5 +401,5 @@ class Kubelets[P: PodOnNode]:
 def _seconds_to_fail(probe: Mapping[str, Any]) -> float:
     """Return how long a probe waits for a gateway. The script that watches one has its own limit for each request."""
     timeout: float = probe.get("timeoutSeconds", 1)
-    is_script = any(map(probes.request_in, probe.get("exec", {}).get("command", ())))
-    return min(timeout, math.ceil(probes.REQUEST_SECONDS)) if is_script else timeout
+    is_script = any(map(gateway_requests.request_in, probe.get("exec", {}).get("command", ())))
+    return min(timeout, math.ceil(gateway_requests.REQUEST_SECONDS)) if is_script else timeout

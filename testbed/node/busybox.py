@@ -6,7 +6,8 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from tools.image.base import host_platform
-from webhook.packages.images.oci.image import Image, Layer, write_archive
+from webhook.packages.images.oci.archive import write_archive
+from webhook.packages.images.oci.image import Image, Layer
 from webhook.packages.images.oci.tarball import FILE, FOLDER, SYMBOLIC_LINK, Tarball
 
 BUSYBOX = Path("/bin/busybox")

@@ -8,7 +8,7 @@ from testbed import ROOT
 from testbed.image.base import shared_libraries
 from testbed.image.product import precompiled_image
 from testbed.node import busybox
-from webhook.packages.images.oci import image
+from webhook.packages.images.oci import archive
 from webhook.packages.images.oci.image import Image
 
 NAME = "localhost/simulated-redis:test"
@@ -40,4 +40,4 @@ def write_archive(path: Path) -> None:
     settings = {"Env": environment, "Entrypoint": ["/init.sh"], "Cmd": ["run", "core/redis"], "WorkingDir": "/tmp"}
     with tempfile.TemporaryDirectory(prefix="habitat-node-") as folder, path.open("wb") as output:
         layer = busybox.write_layer(Path(folder, "layer.tar"), {"tmp": 0o1777}, contents)
-        image.write_archive(Image([*base.layers, layer], {**base.config, "config": settings}), NAME, output)
+        archive.write_archive(Image([*base.layers, layer], {**base.config, "config": settings}), NAME, output)

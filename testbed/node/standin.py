@@ -6,7 +6,7 @@ from pathlib import Path
 
 from testbed.controlplane.cache import content_key
 from testbed.node import busybox
-from webhook.packages.images.oci import image as oci_image
+from webhook.packages.images.oci import archive
 from webhook.packages.images.oci.image import Layer
 
 SCRIPTS = sorted((Path(__file__).parent / "image").glob("*.sh"))
@@ -35,4 +35,4 @@ def write_archive(path: Path, name: str = "", *more_layers: Layer) -> None:
     with tempfile.TemporaryDirectory(prefix="habitat-node-") as folder, path.open("wb") as output:
         layer = busybox.write_layer(Path(folder, "layer.tar"), FOLDERS, files)
         image = busybox.image(layer, ["/init.sh"], ["run", "acme/web"])
-        oci_image.write_archive(replace(image, layers=[layer, *more_layers]), name or image_name(), output)
+        archive.write_archive(replace(image, layers=[layer, *more_layers]), name or image_name(), output)

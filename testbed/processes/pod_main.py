@@ -7,8 +7,8 @@ import sys
 from pathlib import Path
 
 from webhook.cli.main import main
-from webhook.common.kube import config
+from webhook.common.kube import service_account
 
 if __name__ == "__main__":
-    config.SERVICE_ACCOUNT_FOLDER = Path(sys.argv.pop(1))
+    service_account.SERVICE_ACCOUNT_FOLDER = Path(sys.argv.pop(1))
     main()

@@ -12,7 +12,8 @@ from webhook.diagnosis.status.examine import build_report, managed_keys
 from webhook.diagnosis.status.report import RolloutState, Scope
 from webhook.diagnosis.status.services import Evidence
 from webhook.diagnosis.status.workloads import with_workloads
-from webhook.diagnosis.web.dashboard.picture import ControllerEvent, PageContext, build_picture
+from webhook.diagnosis.web.dashboard.events import ControllerEvent
+from webhook.diagnosis.web.dashboard.picture import PageContext, build_picture
 from webhook.rings.core import service
 from webhook.rings.core.pods import Owner, RingPod
 from webhook.rings.reporting.health import RingHealth

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from testbed.services.evidence import query_gateway, variable
 from testbed.services.workload import Pod, until
 from testbed.supervisor.age import BINDS, former_members
-from webhook.controller.rounds.client import push
+from webhook.controller.rounds.zmtp import push
 from webhook.inject.annotations.binds import ServiceBind
 from webhook.rings.core.service import GOSSIP_PORT
 from webhook.rings.gossip.rumors import frame

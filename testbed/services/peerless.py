@@ -20,7 +20,7 @@ from testbed.services.packages import POSTGRESQL, PROXIES, REPORT_PATH
 from testbed.services.results import Result, report
 from testbed.services.scenario import Run, Scenario
 from testbed.services.workload import LEADER, Pod, Workload, until
-from webhook.controller.rounds.client import push
+from webhook.controller.rounds.zmtp import push
 from webhook.inject.membership import DISCOVERY_LABEL
 from webhook.rings.core.service import GOSSIP_PORT
 from webhook.rings.gossip.rumors import Health, MemberRumor, frame

@@ -8,7 +8,7 @@ from hashlib import sha256
 from uuid import UUID
 
 from webhook.inject.annotations.binds import ServiceBind
-from webhook.rings.binds.deliverer import PACKAGE as BOUND_PACKAGE
+from webhook.rings.binds.service_binds import SERVICE_PACKAGE as BOUND_PACKAGE
 from webhook.rings.gossip.rumors import ElectionRumor, Health, MemberRumor, Rumor, ServiceRumor, SysInfo
 
 GROUP = "former.default"

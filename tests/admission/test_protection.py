@@ -9,8 +9,8 @@ from testbed.samples.pods import patched
 from webhook.admission.protection import Protection, ReadinessSource, ReplicationCheck, read_protection
 from webhook.common.plans.catalog import find_plan
 from webhook.inject import record
+from webhook.rings.core.data_volume import DataVolume
 from webhook.rings.core.pod_parser import ring_pod
-from webhook.rings.core.pods import DataVolume
 
 VOLUMES = [{"name": "claim", "persistentVolumeClaim": {"claimName": "data-0"}}, {"name": "scratch", "emptyDir": {}}]
 COMMAND = {"readinessProbe": {"exec": {"command": ["/has-caught-up"]}}}

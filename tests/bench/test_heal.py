@@ -10,7 +10,7 @@ from bench.heal.gateway import Gateway, butterfly, member_id_at
 from bench.heal.gossip_port import GossipPort
 from bench.rings.scale import Scale
 from testbed.rings.trials import Outcome
-from webhook.controller.rounds.client import connect, push
+from webhook.controller.rounds.zmtp import connect, push
 from webhook.rings.gossip.reported import parse_identity, parse_reported_state
 
 

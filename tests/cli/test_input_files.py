@@ -188,7 +188,7 @@ def test_keep_going_holds_back_only_the_file_with_an_invalid_object(tmp_path: Pa
 
 def test_lost_comments_cause_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(
-        "webhook.cli.manifests.pipeline.edit_text", lambda *_: None
+        "webhook.common.manifests.output.edit_text", lambda *_: None
     )  # as for a layout that is not supported
     result = inject(DEPLOYMENT)
     assert "# " not in result.stdout

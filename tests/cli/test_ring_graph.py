@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from testbed.processes.command_line import error_message
 from testbed.samples.ring_pods import a_ring_pod, injected_pod, stored
 from testbed.servers.apiserver import FakeApiServer
-from webhook.cli.commands.ring import as_dot, as_text
+from webhook.cli.output.ring_graph import as_dot, as_text
 from webhook.diagnosis.status.examine import build_report
 from webhook.diagnosis.status.report import RingStatus, Scope
 from webhook.rings.core.pod_parser import ring_pod

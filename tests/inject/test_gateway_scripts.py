@@ -9,7 +9,7 @@ import pytest
 
 from testbed.samples.pods import a_pod, patched, variable, with_redis
 from tests.support.platforms import needs_proc
-from webhook.inject import probes
+from webhook.inject import gateway_requests
 from webhook.inject.annotations.spec import GATEWAY_TOKEN_VARIABLE
 from webhook.inject.engine import inject
 
@@ -38,7 +38,7 @@ def test_closed_gateway_is_watched_with_the_thresholds_of_an_open_one(pod: dict[
     closed, still_open = readiness(patched(pod)), readiness(patched(a_pod(with_redis(gateway_auth="none"))))
     assert watches(patched(pod))
     assert all(closed[name] == still_open[name] for name in ("periodSeconds", "failureThreshold"))
-    assert closed["timeoutSeconds"] > probes.WATCH_SECONDS + still_open["timeoutSeconds"]
+    assert closed["timeoutSeconds"] > gateway_requests.WATCH_SECONDS + still_open["timeoutSeconds"]
     script = closed["exec"]["command"][-1].replace("$((", "")
     assert not any(text in script for text in ("t0k", "$$", "$("))
 
@@ -71,7 +71,7 @@ def test_liveness_script_has_the_timeout_of_its_probe(edit: dict[str, Any], seco
 def test_single_request_ends_with_its_result_or_its_limit_and_leaves_no_process(
     shell: list[str], request_: str, seconds: int, passes: bool
 ) -> None:
-    script = probes.query_once(request_, seconds)
+    script = gateway_requests.query_once(request_, seconds)
     result = subprocess.run([*shell, "-c", script], capture_output=True, timeout=60)  # An orphan keeps the pipes open.
     assert (result.returncode == 0) is passes
 
@@ -104,7 +104,7 @@ class Probe:
               [ $1 = 0.05 ] && ! {str(hangs).lower()} || echo $((now / 100 + seconds)).00 0 >uptime
             }}
         """
-        script = probes.watch("request").replace("/hab/", "./").replace("/proc/uptime", "uptime")
+        script = gateway_requests.watch("request").replace("/hab/", "./").replace("/proc/uptime", "uptime")
         result = subprocess.run([*self.shell, "-c", functions + script], cwd=self.folder, timeout=30)
         return result.returncode, len(requests.read_text())
 
@@ -114,7 +114,7 @@ def probe(request: pytest.FixtureRequest, tmp_path: Path) -> Probe:
     return Probe(request.param, tmp_path)
 
 
-ONCE, WATCHED = (0, 1), (0, probes.WATCH_SECONDS // 5)
+ONCE, WATCHED = (0, 1), (0, gateway_requests.WATCH_SECONDS // 5)
 
 
 @needs_proc

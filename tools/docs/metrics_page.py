@@ -16,7 +16,7 @@ from webhook.controller.follow.metrics import FollowMetrics
 from webhook.controller.metrics import ControllerMetrics
 from webhook.controller.reporting import group_metrics
 from webhook.controller.uninjected import UninjectedMetrics
-from webhook.packages.images.service.jobs import ImageBuilderMetrics
+from webhook.packages.images.service.metrics import ImageBuilderMetrics
 
 RULES = Path(__file__).parents[2] / "deploy" / "chart" / "dashboards" / "alerts.yaml"
 INTRODUCTION = """\

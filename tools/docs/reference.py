@@ -15,10 +15,10 @@ import click
 
 from tools.docs import alerts_page, injected_pod, metrics_page, pythons
 from tools.docs.same_condition import same_condition
-from webhook.cli.commands.annotations import as_markdown
 from webhook.cli.commands.policy import reference
 from webhook.cli.commands.policy.reference import schema
 from webhook.cli.main import cli
+from webhook.cli.output.annotations import as_markdown
 from webhook.cli.output.formats import markdown_cell, markdown_table
 from webhook.common.findings.apply_warnings import ApplyWarning
 from webhook.common.findings.certificate_codes import CertificateCode

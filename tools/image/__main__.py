@@ -9,8 +9,9 @@ from tools.image.base import PLATFORMS, ImageBuildError, host_platform
 from tools.image.build import DOCKERFILE, ROOT, build_image
 from tools.image.sources import open_source
 from webhook.packages.images.cache import temporary_layer_directory
+from webhook.packages.images.oci.archive import write_archive
 from webhook.packages.images.oci.errors import RegistryError
-from webhook.packages.images.oci.image import Image, digest, write_archive
+from webhook.packages.images.oci.image import Image, digest
 from webhook.packages.images.oci.push import push
 
 _DIST = ROOT / "dist"

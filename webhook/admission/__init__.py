@@ -6,8 +6,8 @@ returns a `response` for the API server and a `decision` for the log and the met
 
 The command line judges files with `workloads.judge_workload`, too, so it gets every warning that the server has.
 `warnings` declares what `kubectl apply` warns about, `storage` adds the warnings about claims, `edits` those about
-updates that lose data, and `fields` those about fields that do not reach the service.
-`events` reports the warnings about pods on their owners. `protection` decides whether the data of a pod is safe, also
-for the controller and `status`. `rollouts` decides when a StatefulSet may delete a member of a leader group.
-`server` serves HTTP, and `policy` reads and applies the policy.
+updates that lose data, `fields` those about fields that do not reach the service, `installation` those about features
+that are off, and `mesh` those about proxies. `events` reports the warnings about pods on their owners. `protection`
+decides whether the data of a pod is safe, also for the controller and `status`. `rollouts` decides when a StatefulSet
+may delete a member of a leader group. `server` serves HTTP, and `policy` reads and applies the policy.
 """

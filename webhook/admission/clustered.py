@@ -11,7 +11,7 @@ from webhook.common.findings.apply_warnings import ApplyWarning
 from webhook.common.names.keys import PREFIX
 from webhook.common.objects.raw import annotations_of, mapping, objects, string
 from webhook.common.objects.volumes import outlives_pod
-from webhook.common.plans.catalog import MEMBERS_VARIABLE, cluster_size
+from webhook.common.plans.members import MEMBERS_VARIABLE, cluster_size
 from webhook.common.plans.model import Cluster
 from webhook.inject.annotations.consistency import config_variable
 from webhook.inject.member_dns import searches_of

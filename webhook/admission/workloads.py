@@ -11,7 +11,8 @@ from webhook.admission.clustered import CLUSTER_CHECKS
 from webhook.admission.decision import ReviewResponse, build_decision
 from webhook.admission.edits import EDIT_CHECKS
 from webhook.admission.fields import FIELD_CHECKS
-from webhook.admission.installation import INSTALLATION_CHECKS, MESH_CHECKS
+from webhook.admission.installation import INSTALLATION_CHECKS
+from webhook.admission.mesh import MESH_CHECKS
 from webhook.admission.policy.follow import check_follow, with_notes
 from webhook.admission.request import WorkloadRequest
 from webhook.admission.response import (

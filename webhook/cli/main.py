@@ -55,7 +55,7 @@ _SECTIONS = {
         ),
     },
     "Build and update images": {
-        "image": ("webhook.cli.commands.image:image", "Build a container image from a Habitat package."),
+        "image": ("webhook.cli.commands.image.command:image", "Build a container image from a Habitat package."),
         "outdated": (
             "webhook.cli.commands.outdated:outdated",
             "Compare images with the Builder channels that they follow.",

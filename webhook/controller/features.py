@@ -12,6 +12,7 @@ from webhook.common.names.rings import Ring
 from webhook.controller.binds.feature import Binds
 from webhook.controller.configuration.feature import Configuration
 from webhook.controller.core.controller import RingController, new_queue
+from webhook.controller.core.feature import Feature
 from webhook.controller.healing.feature import Healing, HealingOff
 from webhook.controller.leaders.feature import Leaders, LeadersOff
 from webhook.controller.manager import ControllerContext
@@ -52,20 +53,28 @@ class Rings:
             queue=runtime.queue(),
             new_informer=runtime.informer,
         )
-        rounds = None
-        if settings.gossip == "managed":
-            self.rounds = rounds = Rounds(core, metrics, context, runtime.gossip_client, runtime.round_workers)
-            self.healing, self.leaders = Healing(core, rounds, metrics), Leaders(core, rounds, metrics)
-            core.features += [rounds, Binds(core, rounds)]
+        features: list[Feature] = []
+        if uses_gossip := settings.gossip == "managed":
+            self.rounds = Rounds(core, metrics, context, runtime.gossip_client, runtime.round_workers)
+            self.healing = healing = Healing(core, self.rounds, metrics)
+            self.leaders = leaders = Leaders(core, self.rounds, metrics)
+            binds = Binds(core, self.rounds)
+            features += [self.rounds, binds]
         else:
             self.healing, self.leaders = HealingOff(core), LeadersOff(core)
         self.reporting = Reporting(core, metrics.groups, self.healing.crash_looping)
-        core.features += [self.healing, self.leaders, self.reporting]
+        features += [self.healing, self.leaders, self.reporting]
         listeners = [self.reporting.on_round]
         watches = {"ConfigMap": not settings.ignore_config_maps, "Secret": settings.watch_secrets}
         if kinds := [kind for kind, is_watched in watches.items() if is_watched]:
             self.configuration = Configuration(core, settings, kinds)
-            core.features.append(self.configuration)
+            features.append(self.configuration)
             listeners.append(self.configuration.on_round)
-        if rounds:
-            rounds.listeners += listeners
+        core.add_features(*features)
+        if uses_gossip:
+            self.rounds.connect(
+                cluster=leaders.cluster,
+                read_records=leaders.records.stored,
+                find_service=binds.find_service,
+                listeners=[healing.states.on_round, leaders.on_round, *listeners],
+            )

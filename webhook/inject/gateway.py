@@ -10,7 +10,7 @@ from typing import Any
 
 from webhook.common.names.keys import PREFIX
 from webhook.common.objects.raw import containers_of, mapping, sequence
-from webhook.inject import probes
+from webhook.inject import own_probes
 from webhook.inject.annotations.container import ContainerSettings
 from webhook.inject.annotations.context import InjectionContext
 from webhook.inject.annotations.options import LISTEN_OPTIONS
@@ -152,5 +152,5 @@ def _locked_out_handlers(pod: Mapping[str, Any], spec: SupervisorSpec, context: 
                 command = "" if "Bearer" in command else command
             else:  # The kubelet connects to the pod's address.
                 command, request = _LOCAL_HOST.sub("", command), request or mapping(handler, "tcpSocket")
-            if address.search(command) or probes.uses_gateway_port(request, container, spec):
+            if address.search(command) or own_probes.uses_gateway_port(request, container, spec):
                 yield f"{name} of {container.get('name')}"

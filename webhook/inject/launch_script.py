@@ -53,14 +53,6 @@ _SCRIPT, _LAUNCH, _LAUNCH_AND_STOP = Script("launch.sh"), Script("launch-hab.sh"
 Fields = Mapping[str, Any]
 
 
-_FORMS = "; ".join(f'form["{name}"] = "{form}"' for name, form in TYPES.items())
-_STEP = Script("launch-config.sh")
-_PROGRAM = Script("launch-config.awk")
-
-_EXIT_CODE = "78 # EX_CONFIG"
-"""The code of sysexits.h. Running pods have its name, too, and would count as outdated without it."""
-
-
 def prepare(
     patch: Patch,
     spec: SupervisorSpec,
@@ -176,14 +168,22 @@ def desired_variables(spec: SupervisorSpec) -> dict[str, str]:
     return variables | {LAUNCHER_VARIABLE: SCRIPT_PATH}
 
 
-# Write the step of the launch script that puts the values of `habitat.sh/config-from-env` into the configuration.
-#
-# It escapes each text, checks each boolean and number, and fills in the template of
-# `inject/annotations/config_from_env.py`.
+_CONFIG_FORMS = "; ".join(f'form["{name}"] = "{form}"' for name, form in TYPES.items())
+_CONFIG_STEP = Script("launch-config.sh")
+_CONFIG_PROGRAM = Script("launch-config.awk")
+
+_CONFIG_EXIT_CODE = "78 # EX_CONFIG"
+"""The code of sysexits.h. Running pods have its name, too, and would count as outdated without it."""
 
 
 def _config_step(service: str) -> str:
-    """Return the lines that fill in the configuration of a service, or end the script with a message."""
+    """Return the lines that fill in the configuration of a service, or end the script with a message.
+
+    They escape each text of `habitat.sh/config-from-env`, check each boolean and number, and fill in the template of
+    `inject/annotations/config_from_env.py`.
+    """
     config = config_variable(service)
-    program = _PROGRAM.render(config=config, forms=_FORMS, max_bytes=MAX_STRING_BYTES, max_typed=MAX_TYPED_LENGTH)
-    return _STEP.render(config=config, program=program.rstrip(), exit_code=_EXIT_CODE)
+    program = _CONFIG_PROGRAM.render(
+        config=config, forms=_CONFIG_FORMS, max_bytes=MAX_STRING_BYTES, max_typed=MAX_TYPED_LENGTH
+    )
+    return _CONFIG_STEP.render(config=config, program=program.rstrip(), exit_code=_CONFIG_EXIT_CODE)

@@ -21,7 +21,7 @@ from typing import Any
 from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.keys import PREFIX
 from webhook.common.objects.raw import mapping, sequence
-from webhook.inject import known_scripts, probes, shutdown
+from webhook.inject import gateway_requests, known_scripts, shutdown
 from webhook.inject.annotations.context import Rules
 from webhook.inject.annotations.flags import UNPROBED_FLAGS
 from webhook.inject.annotations.options import Options
@@ -167,7 +167,7 @@ def _handover_step(target: Target, spec: SupervisorSpec, seconds: int) -> str:
     if target.native_sidecar or not spec.in_ring or not spec.command.flags.keys().isdisjoint(UNPROBED_FLAGS):
         return ""
     # An open gateway ignores the header, and the token may come from `envFrom`.
-    wget = probes.wget_command(spec, "/butterfly", has_token=True, output="-")
+    wget = gateway_requests.wget_command(spec, "/butterfly", has_token=True, output="-")
     return shutdown.handover_step(wget, seconds)
 
 

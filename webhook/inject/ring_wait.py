@@ -10,7 +10,7 @@ from typing import Any
 from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.rings import Ring
 from webhook.common.objects import applied_groups
-from webhook.inject import filesystem, probes
+from webhook.inject import filesystem, gateway_requests
 from webhook.inject.annotations.context import POD, InjectionContext
 from webhook.inject.annotations.flags import UNPROBED_FLAGS
 from webhook.inject.annotations.problems import ProblemCollector
@@ -83,7 +83,7 @@ def _obstacle(spec: SupervisorSpec, pod_spec: Mapping[str, Any], storage: Storag
 def step(spec: SupervisorSpec, folder: str) -> str:
     """Return the step. `folder` is where MEMBERS_FILE is mounted."""
     # An open gateway ignores the header, and the token may come from `envFrom`.
-    wget = probes.wget_command(spec, "/census", has_token=True, output="-")
+    wget = gateway_requests.wget_command(spec, "/census", has_token=True, output="-")
     return _SCRIPT.render(
         service=spec.service,
         wget=f"timeout {_REQUEST_SECONDS} {wget}",

@@ -32,6 +32,9 @@ webhook/rings/leaders/changes/failover.py:
     "failover._has_data: or not record.is_fetching": >-
       It saves work. For each kind of replication, the recorded leader has every write unless it is fetching.
 
+webhook/rings/leaders/data/lag.py:
+  tests: [tests/rings/leaders]
+
 webhook/rings/leaders/data/losses.py:
   tests: [tests/rings/leaders]
   redundant:

@@ -11,7 +11,7 @@
 # Mistakes that an earlier checker has missed.
 - {chosen: true, function: timings.step_down_seconds, old: "probes * PROBE_SECONDS + MAIN_LOOP_SECONDS", new: "(probes * PROBE_SECONDS + MAIN_LOOP_SECONDS) / 2", seed: 1461}
 - {chosen: true, function: data.in_sync.with_ready_members, old: "readiness.trusts(group, record, member)", new: "member.is_ready", seed: 54}
-- {chosen: true, function: data.losses.lagging, old: "not member.is_ready or not _is_reached(member, leader)", new: "not member.is_ready", seed: 54}
+- {chosen: true, function: data.lag.lagging, old: "not member.is_ready or not _is_reached(member, leader)", new: "not member.is_ready", seed: 54}
 - {chosen: true, function: rules.rules_out_another_majority, old: "_may_keep_its_quorum(group, record, since, apart)", new: "False", seed: 21}
 - chosen: true
   function: terms.Term.for_leader
@@ -37,7 +37,7 @@
   old: slow
   new: "()"
   survives: Two Supervisors have to stall at once for long, as in history 1013. A unit test covers that.
-- {chosen: true, function: data.order.advancement, old: "member.position.value", new: "0", seed: 45}
+- {chosen: true, function: data.comparison.advancement, old: "member.position.value", new: "0", seed: 45}
 
 # Safeguards that are weakened only in `new` or in the engine.
 - {chosen: true, function: webhook.packages.generator.maintenance.with_maintenance, old: "workload.replicas == 1", new: "True", seed: 94}
@@ -100,7 +100,7 @@
   old: timings.FIRST_COPY
   new: timings.FIRST_COPY / 2
   seed: 72
-- function: data.losses.without_lagging
+- function: data.lag.without_lagging
   old: replace(copy, since=group.now // 1)
   new: copy if copy.claim else replace(copy, since=0, epoch=0)
   seed: 78

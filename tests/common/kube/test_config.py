@@ -10,7 +10,7 @@ from testbed.installation.tls import CertificateFiles
 from testbed.servers.scripted import scripted
 from tests.common.kube.conftest import SECRET, assert_api_error
 from tests.common.kube.test_kubeconfig import kubeconfig_text, write_kubeconfig
-from webhook.common.kube import config
+from webhook.common.kube import config, service_account
 from webhook.common.kube.client import Client, ConfigError
 
 pytestmark = pytest.mark.usefixtures("bare_environment")
@@ -24,7 +24,7 @@ def token(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, tls: CertificateFiles
     monkeypatch.setenv("KUBERNETES_SERVICE_PORT", "443")
     for name, content in {"token": SECRET, "namespace": "habitat-webhook\n", "ca.crt": tls.ca.read_text()}.items():
         (tmp_path / name).write_text(content)
-    monkeypatch.setattr(config, "SERVICE_ACCOUNT_FOLDER", tmp_path)
+    monkeypatch.setattr(service_account, "SERVICE_ACCOUNT_FOLDER", tmp_path)
     return tmp_path / "token"
 
 

@@ -22,7 +22,7 @@ from tests.common.kube.test_credentials import echo
 from tests.common.kube.test_kubeconfig import with_user
 from webhook.common.kube import config
 from webhook.common.kube.client import ConfigError
-from webhook.diagnosis.cluster.connection import describe_api_error
+from webhook.diagnosis.cluster.api_errors import describe_api_error
 
 VERSION = "client.authentication.k8s.io/v1beta1"
 PAST = "2020-01-01T00:00:00Z"

@@ -19,7 +19,7 @@ from tests.common.kube.conftest import Connect, assert_api_error
 from tests.common.kube.proxies import Http, Proxy
 from tests.common.kube.test_kubeconfig import empty
 from tests.common.kube.test_plugins import PAST, respond, shell
-from webhook.common.kube import config
+from webhook.common.kube import service_account
 from webhook.common.kube.client import Client
 
 pytestmark = pytest.mark.usefixtures("bare_environment")
@@ -51,7 +51,7 @@ def test_intermediate_ca_is_enough_wherever_it_is_configured(
     if trust == "system":
         monkeypatch.setenv("SSL_CERT_FILE", str(tls.ca))
     with scripted(empty, tls) as server:
-        monkeypatch.setattr(config, "SERVICE_ACCOUNT_FOLDER", tmp_path)
+        monkeypatch.setattr(service_account, "SERVICE_ACCOUNT_FOLDER", tmp_path)
         monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "localhost")
         monkeypatch.setenv("KUBERNETES_SERVICE_PORT", str(server.server_port))
         cluster = {"certificate-authority": "ca.crt", "tls-server-name": "localhost"}

@@ -12,10 +12,10 @@ from hypothesis import strategies as st
 
 from testbed.processes.command_line import parse_yaml_stream
 from tests.common.manifests.test_scalars import JSON_VALUES, TEXTS
-from webhook.cli.manifests.pipeline import render_document
 from webhook.common.manifests.compare import json_equal
 from webhook.common.manifests.documents import Document
 from webhook.common.manifests.nodes import read_stream, value_of
+from webhook.common.manifests.output import render_document
 from webhook.common.manifests.write import block_lines
 from webhook.common.runtime.errors import UnreadableInputError
 

@@ -3,8 +3,8 @@ from datetime import timedelta
 import pytest
 
 from certs.bundle import fingerprint, join
+from certs.bundle_tracker import MAX_GAP_SECONDS, BundleTracker
 from tests.certs.factories import authority
-from webhook.controller.certificates.reconciler import MAX_GAP_SECONDS, BundleTracker
 
 A, B = authority(), authority()
 ID_A, ID_B = fingerprint(A.certificate), fingerprint(B.certificate)

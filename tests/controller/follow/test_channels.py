@@ -16,7 +16,7 @@ from webhook.common.runtime.log import Log
 from webhook.common.runtime.metrics import MetricsRegistry
 from webhook.controller.follow import schedule
 from webhook.controller.follow.channels import ChannelCache
-from webhook.controller.follow.controller import ClientCache
+from webhook.controller.follow.clients import ClientCache
 from webhook.controller.follow.metrics import FollowMetrics
 from webhook.controller.follow.planner import QueryFailure
 from webhook.controller.settings import ControllerSettings

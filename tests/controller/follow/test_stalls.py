@@ -6,7 +6,7 @@ import pytest
 
 from tests.controller.follow.clock import Clock
 from tests.controller.follow.lab import NEW, stored
-from webhook.controller.follow.controller import StallDetector
+from webhook.controller.follow.stalls import StallDetector
 from webhook.controller.follow.workload import Workload, parse_workload
 
 DEADLINE = 600

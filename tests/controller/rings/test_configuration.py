@@ -9,8 +9,8 @@ from testbed.samples.ring_pods import with_fields
 from tests.controller.rings.harness import Harness
 from webhook.common.kube.client import ApiError
 from webhook.common.objects.owners import ARGO_HASH
-from webhook.controller.configuration.feature import ObjectVersion
 from webhook.controller.configuration.rollouts import DEBOUNCE_SECONDS
+from webhook.controller.configuration.sources import ObjectVersion
 from webhook.rings.configuration.sources import generation
 from webhook.rings.core import service
 from webhook.rings.core.pods import Owner

@@ -12,7 +12,9 @@ from tests.controller.rings.test_leaders import ONE, THREE, TWO, as_leader, repl
 from webhook.common.names.keys import SWITCHOVER, SWITCHOVER_REFUSED
 from webhook.inject.membership import FOLLOWER_LABEL, LEADER_LABEL
 from webhook.rings.core.pods import LEADS, RingPod
-from webhook.rings.leaders.effects.labels import LabelChange, SwitchoverResponse, follower_changes
+from webhook.rings.leaders.effects.follower_label import follower_changes
+from webhook.rings.leaders.effects.labels import LabelChange
+from webhook.rings.leaders.effects.switchover_responses import SwitchoverResponse
 from webhook.rings.leaders.state import ChangeReason, Leadership
 from webhook.rings.leaders.switchover import Refusal
 

@@ -14,7 +14,7 @@ from tests.controller.rings.test_fencing import DATABASE
 from tests.controller.rings.test_group_metrics import KEY, PODS, RECORD, heal, member, scrape
 from tests.controller.rings.test_status_in_failures import Watched
 from webhook.common.names.rings import Ring
-from webhook.controller.reporting import feature
+from webhook.controller.reporting import feature, repeated_events
 from webhook.diagnosis.status.outages import visible_outages
 from webhook.diagnosis.status.report import Scope
 from webhook.rings.core import service
@@ -32,7 +32,7 @@ def test_outage_has_a_series_and_an_event_that_is_renewed_until_it_ends(monkeypa
     write_events()
     assert [event[:3] for event in harness.events] == [(k, "Warning", "NotServing") for k in ("Service", "ReplicaSet")]
     assert scrape(harness) == {f"group_not_serving {KEY} NoReadyPod": 1}
-    monkeypatch.setattr(feature, "REPEAT_SECONDS", 0)
+    monkeypatch.setattr(repeated_events, "REPEAT_SECONDS", 0)
     write_events()
     harness.watch(member(1))
     write_events()

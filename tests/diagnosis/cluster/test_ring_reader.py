@@ -17,7 +17,7 @@ from tests.cli.running import running_command
 from tests.support.notes import other_notes
 from tests.support.ring_on_server import RingNamespace
 from webhook.common.names.rings import Ring
-from webhook.diagnosis.cluster.connection import WatchErrors
+from webhook.diagnosis.cluster.watch_errors import WatchErrors
 from webhook.rings.core import service
 
 

@@ -7,8 +7,9 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from testbed.installation.manifests import RENDERS, install, rendered
+from webhook.diagnosis.explain.chart_conditions import CHART_CONDITIONS
+from webhook.diagnosis.explain.conditions import as_cel_object, evaluate
 from webhook.diagnosis.explain.entries import webhook_entries
-from webhook.diagnosis.explain.matching import CHART_CONDITIONS, as_cel_object, evaluate
 
 NAMES = ["habitat.sh/service", "habitat.sh/package", "habitat.sh/inject", "habitat.sh/group", "other"]
 OWNERS = st.fixed_dictionaries(

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from webhook.diagnosis.explain import matching
+from webhook.diagnosis.explain import conditions
 from webhook.diagnosis.explain.entries import WebhookEntry, webhook_entries
 from webhook.diagnosis.explain.matching import ApiRequest, Match, Verdict, match_entries
 from webhook.diagnosis.explain.resources import DEPLOYMENT, POD
@@ -124,4 +124,4 @@ def test_conditions_name_the_missing_library(monkeypatch: pytest.MonkeyPatch) ->
     monkeypatch.setitem(sys.modules, "cel", None)
     result = verdict(entry(matchConditions=[condition("true")]), request())
     assert result.match is Match.UNKNOWN
-    assert matching.INSTALL_ADVICE in result.reason
+    assert conditions.INSTALL_CEL in result.reason

@@ -2,7 +2,7 @@
 
 import pytest
 
-from webhook.rings.core.pods import DataVolume, data_volume
+from webhook.rings.core.data_volume import DataVolume, data_volume
 
 
 @pytest.mark.parametrize(("in_mount", "in_source"), [({"readOnly": True}, {}), ({}, {"readOnly": True})])

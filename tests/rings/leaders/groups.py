@@ -5,7 +5,7 @@ from typing import Any
 
 from testbed.rings.model.client import GROUP, pod, reported
 from testbed.rings.model.pods import NOW
-from webhook.rings.core.pods import DataVolume
+from webhook.rings.core.data_volume import DataVolume
 from webhook.rings.gossip.reported import Election, ReportedState
 from webhook.rings.gossip.rumors import NO_CANDIDATE, ElectionRumor, Health
 from webhook.rings.leaders.changes.updates import updated

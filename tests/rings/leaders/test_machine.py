@@ -26,14 +26,14 @@ from tests.rings.leaders.groups import (
     state,
     view,
 )
-from webhook.rings.core.pods import DataVolume
+from webhook.rings.core.data_volume import DataVolume
 from webhook.rings.gossip.reported import Position, Process
 from webhook.rings.leaders.data.in_sync import claims_to_read
 from webhook.rings.leaders.machine import decide
+from webhook.rings.leaders.pace import Pace, pace_after
 from webhook.rings.leaders.record import NO_RECORD, Followers, Obstacle, Phase
 from webhook.rings.leaders.state import ChangeReason, GroupState
 from webhook.rings.leaders.switchover import Refusal
-from webhook.rings.leaders.tracker import Pace, pace_after
 from webhook.rings.observation.census import Census
 
 

@@ -2,7 +2,7 @@
 
 from webhook.rings.gossip.reported import Position
 from webhook.rings.observation.client import ProbeError
-from webhook.rings.observation.container_state import RETENTION_SECONDS, LastPosition
+from webhook.rings.observation.positions import RETENTION_SECONDS, LastPosition
 
 DETACHED = Position(7, synchronous=True, fencing=True, detached=True)
 

@@ -7,8 +7,8 @@ from testbed.supervisor.age import BINDS, GROUP
 from tests.rings.binds.application import Application
 from tests.rings.binds.test_peerless import health
 from webhook.rings.core.pods import Owner
+from webhook.rings.reporting.age import age_findings
 from webhook.rings.reporting.health import AgeCause, RingHealth
-from webhook.rings.reporting.health_findings import age_findings
 from webhook.rings.reporting.health_json import from_text, to_text
 
 WEB = {"owner": Owner("apps/v1", "ReplicaSet", "web-5d8f", "uid"), "template_hash": "5d8f", "service_group": "web.a"}

@@ -7,8 +7,8 @@ from testbed.rings.model.pods import NOW
 from webhook.rings.leaders.evidence.votes import VoteCache
 from webhook.rings.observation.containers import ContainerHistory
 from webhook.rings.observation.registry import SupervisorRegistry
+from webhook.rings.rounds.first_requests import FirstRequests
 from webhook.rings.rounds.observer import Observer
-from webhook.rings.rounds.runner import FirstRequests
 from webhook.rings.rounds.schedule import ProbeSchedule
 
 

@@ -5,7 +5,7 @@
   `loaded.py` reloads the file when it changes.
 - Applying: `policy.py` matches the rules against a pod (`subject.py`), and combines them into the `Rules` that the
   engine takes. `follow.py` checks the channel of a workload.
-- Tools: `cases.py` reads policy tests.
+- Tools: `cases.py` reads policy tests. `gaps.py` finds ways around a rule, with `image_spellings.py`.
 
 Design decisions:
 

@@ -1,4 +1,4 @@
-"""Find the ways in which a pod can get around a rule, and name the rule that prevents each of them.
+"""Find the ways in which a pod can get around a rule. Each note names the rule that would prevent it.
 
 The webhook does not close these gaps by itself, because a pod that it newly refuses is an outage at its next restart.
 """
@@ -7,12 +7,11 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
 from webhook.admission.policy.document import PolicyDocument, Rule
+from webhook.admission.policy.image_spellings import missed_spellings
 from webhook.admission.policy.lint import MAX_COMPARED_RULES, covers, refuses
 from webhook.admission.policy.shapes import FileProblem
-from webhook.common.objects.image_reference import DOCKER_HUB, ImageReference
 from webhook.common.text import join_names
 from webhook.inject.annotations.compliance import CONTAINER_OPTIONS
-from webhook.inject.annotations.globs import Glob, Globs
 from webhook.inject.annotations.options import BY_NAME
 from webhook.inject.membership import INJECTED_LABELS
 
@@ -31,12 +30,6 @@ _OWN_FIELDS = {
     "volumeMounts": ("config-map", "config-secret", "files-secret", "data-claim", "data-volume"),
 }
 """The fields of a container that take the place of options. They stay the user's, so no rule limits them."""
-
-
-_DIGEST = "@sha256:…"
-
-_MAX_PATTERNS = 20
-"""The maximum number of patterns of one rule that are examined. Each example is matched against all patterns."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,7 +69,7 @@ def _in_match(rule: Rule) -> Iterator[_Gap]:
         if key in INJECTED_LABELS:
             what = f"podSelector sees the label {key} only if the pod template has it, and not if the webhook adds it"
             yield _Gap(what, "select a label of your own")
-    for example, others in _missed_spellings(rule.match.images) if rule.match.images else ():
+    for example, others in missed_spellings(rule.match.images) if rule.match.images else ():
         what = f"images matches the text in the pod, so it treats {' and '.join(others)} differently from {example}"
         yield _Gap(what, "add a pattern for each spelling")
 
@@ -131,39 +124,3 @@ def _forbid(what: str, name: str, value: str) -> _Gap:
         return rule.force.get(name, value) != value or refuses(rule, name, value)
 
     return _Gap(what, f"add deny: {{{name}: [{value}]}}", name, is_closed_by)
-
-
-# Find the patterns of `match.images` that miss other spellings of the images that they name.
-#
-# A runtime pulls `redis` as `docker.io/library/redis:latest`, and a digest can follow a tag or replace it
-# (github.com/distribution/reference, normalize.go and reference.go). A rule matches the text that is in the pod.
-
-
-def _missed_spellings(patterns: Globs) -> Iterator[tuple[str, list[str]]]:
-    """Yield an image for each such pattern, with those of its spellings for which the patterns give another result."""
-    for glob in (*patterns.included, *patterns.excluded)[:_MAX_PATTERNS]:
-        example = _example(glob)
-        is_match = patterns.matches(example)
-        if others := [text for text in dict.fromkeys(_spellings(example)) if patterns.matches(text) != is_match]:
-            yield example, others
-
-
-def _example(glob: Glob) -> str:
-    """Return an image that a pattern matches."""
-    text = glob.pieces[0]
-    for piece in glob.pieces[1:]:
-        text += ("1" if ":" in text.rpartition("/")[2] else "web") + piece
-    return text
-
-
-def _spellings(text: str) -> Iterator[str]:
-    image = ImageReference.parse(text)
-    suffix = text.removeprefix(image.name)
-    if image.registry == DOCKER_HUB:
-        yield image.repository.removeprefix("library/") + suffix
-        yield f"{DOCKER_HUB}/{image.repository}{suffix}"
-    if image.digest:
-        return
-    if image.tag in ("", "latest"):
-        yield from (image.name, image.with_tag("latest"))
-    yield from (text + _DIGEST, image.name + _DIGEST)

@@ -2,7 +2,8 @@
 
 `run` starts gunicorn with a `service.WebhookService`, which assembles everything from the `settings`. Each gunicorn
 worker serves the ports with `webhook.common.runtime.http`. The routes of `app` pass each body to the `reviewer`, which
-calls `webhook.admission` and records the result in the log and the `metrics`. `errors` describes failures.
+calls `webhook.admission` and records the result in the log and the `metrics`. `errors` describes failures, and
+`error_recorder` records them.
 
 Design decisions:
 

@@ -14,8 +14,8 @@ from werkzeug.exceptions import HTTPException, MethodNotAllowed, NotFound
 from werkzeug.wsgi import get_content_length, get_input_stream
 
 from webhook.admission.request import ReviewError, ReviewTooLargeError
+from webhook.admission.server.error_recorder import ErrorRecorder
 from webhook.admission.server.errors import JSON, ErrorKind, RequestError
-from webhook.admission.server.metrics import ErrorRecorder
 from webhook.admission.server.reviewer import Reviewer
 from webhook.common.runtime.log import format_stack
 

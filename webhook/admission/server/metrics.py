@@ -8,12 +8,10 @@ from prometheus_client import Counter, Gauge, Histogram
 
 from webhook.admission.decision import Decision
 from webhook.admission.lookups import LOOKUP_RESULTS, LookupResult
-from webhook.admission.server.errors import JSON, ErrorKind, RequestError
+from webhook.admission.server.errors import ErrorKind
 from webhook.common.findings.apply_warnings import ApplyWarning
 from webhook.common.findings.links import reference_link
 from webhook.common.findings.pod_warnings import PodWarning
-from webhook.common.runtime.http.errors import ErrorReporter, Failure, HttpError
-from webhook.common.runtime.log import Log
 from webhook.common.runtime.metrics import MetricsRegistry
 from webhook.inject.annotations.demands import Action
 from webhook.inject.reasons import Reason
@@ -173,32 +171,3 @@ class ServeMetrics:
         """Return the metrics in Prometheus' text format."""
         self.refresh()
         return self.exposition.text()
-
-
-class ErrorRecorder(ErrorReporter):
-    """Writes errors to the metrics and the log."""
-
-    def __init__(self, metrics: ServeMetrics, log: Log) -> None:
-        self._metrics = metrics
-        self._log = log
-
-    def count(self, kind: ErrorKind) -> None:
-        self._metrics.errors[kind].inc()
-
-    def record(self, error: RequestError, client: str | None) -> None:
-        """Count and log a request that failed."""
-        self.count(error.kind)
-        level = "error" if error.status >= 500 else "warning"
-        self._log(level, str(error), status=error.status, client=client, **error.log_fields)
-
-    def refused(self, error: HttpError, client: str) -> tuple[str, bytes]:
-        refusal = RequestError(ErrorKind[error.failure.name], str(error), error.status)
-        self.record(refusal, client)
-        return JSON, refusal.body()
-
-    def failed(self, failure: Failure, message: str, client: str) -> None:
-        self.count(ErrorKind[failure.name])
-        self._log("warning", message, client=client)
-
-    def evicted(self) -> None:
-        self.count(ErrorKind.OVERLOADED)

@@ -12,8 +12,9 @@ from webhook.admission.events import OwnerEvents
 from webhook.admission.lookups import NamespaceError, NamespacePending
 from webhook.admission.pods import mutate_pod
 from webhook.admission.request import ReviewRequest, parse_pod_review, parse_workload_review
+from webhook.admission.server.error_recorder import ErrorRecorder
 from webhook.admission.server.errors import ErrorKind, RequestError
-from webhook.admission.server.metrics import EndpointName, ErrorRecorder, ServeMetrics
+from webhook.admission.server.metrics import EndpointName, ServeMetrics
 from webhook.admission.watchdog import CpuWatchdog
 from webhook.admission.workloads import validate_workload
 from webhook.common.runtime.http import deferral

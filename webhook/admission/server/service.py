@@ -14,7 +14,8 @@ from webhook.admission.events import OwnerEvents
 from webhook.admission.keyless import KeylessRings
 from webhook.admission.namespaces import NamespaceCache
 from webhook.admission.server.app import MAX_BODY_BYTES, create_app, create_health_app
-from webhook.admission.server.metrics import ErrorRecorder, ServeMetrics
+from webhook.admission.server.error_recorder import ErrorRecorder
+from webhook.admission.server.metrics import ServeMetrics
 from webhook.admission.server.reviewer import Reviewer
 from webhook.admission.server.rollout_guard import RolloutGuard
 from webhook.admission.server.settings import API_SERVER_IDLE_SECONDS, ServeSettings

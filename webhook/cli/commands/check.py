@@ -16,7 +16,8 @@ from webhook.common.text import PROGRAM
 from webhook.diagnosis import formatting as findings
 from webhook.diagnosis.check import checks, preinstall
 from webhook.diagnosis.check.snapshot import ClusterSnapshot
-from webhook.diagnosis.cluster.connection import api_errors, connect
+from webhook.diagnosis.cluster.api_errors import api_errors
+from webhook.diagnosis.cluster.connection import connect
 from webhook.diagnosis.formatting import has_errors
 
 _POLL_SECONDS = 1.0
@@ -32,7 +33,6 @@ The checks are listed at
 {DOCS_URL}/troubleshooting.md#does-the-installation-work
 
 {EXIT_STATUS_HELP}"""
-
 
 _JSON_VERSION = 2
 

@@ -15,20 +15,16 @@ from webhook.common.kube.informer import Informer
 from webhook.common.text import PROGRAM
 from webhook.diagnosis.check.checks import replicas
 from webhook.diagnosis.check.snapshot import ClusterSnapshot
-from webhook.diagnosis.cluster.connection import connection_arguments, describe_connection_error
+from webhook.diagnosis.cluster.api_errors import describe_connection_error
+from webhook.diagnosis.cluster.connection import connection_arguments
 from webhook.diagnosis.cluster.reads import CACHE_SECONDS
 from webhook.diagnosis.cluster.ring_reader import RingOptions, RingReader, open_ring_reader
 from webhook.diagnosis.cluster.ring_watcher import RingWatcher
 from webhook.diagnosis.status.report import RingReport, RolloutState
-from webhook.diagnosis.web.dashboard.feed import Feed, create_dashboard_app
-from webhook.diagnosis.web.dashboard.picture import (
-    CONTROLLERS,
-    ControllerEvent,
-    Outage,
-    PageContext,
-    build_picture,
-    parse_event,
-)
+from webhook.diagnosis.web.dashboard.app import create_dashboard_app
+from webhook.diagnosis.web.dashboard.events import CONTROLLERS, ControllerEvent, parse_event
+from webhook.diagnosis.web.dashboard.feed import Feed
+from webhook.diagnosis.web.dashboard.picture import Outage, PageContext, build_picture
 from webhook.diagnosis.web.playground.server import cpu_watchdog, serve_webhook
 
 _PORT = 8633

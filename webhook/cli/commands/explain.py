@@ -24,7 +24,8 @@ from webhook.common.objects.raw import mapping
 from webhook.common.objects.selectors import SelectorError
 from webhook.common.runtime.errors import CommandError
 from webhook.common.text import PROGRAM, closest_match
-from webhook.diagnosis.cluster.connection import api_errors, connect
+from webhook.diagnosis.cluster.api_errors import api_errors
+from webhook.diagnosis.cluster.connection import connect
 from webhook.diagnosis.cluster.installation import Installation, read_installation
 from webhook.diagnosis.cluster.workload_ref import resolve_template
 from webhook.diagnosis.explain.entries import CONFIGURATION, KINDS, WebhookEntry, webhook_entries
@@ -54,7 +55,6 @@ Exit status:
   1  such pods are left alone or refused, or the result is unknown
   2  invalid usage, unreadable input, or the cluster is unreachable
 """
-
 
 Object = Mapping[str, Any]
 

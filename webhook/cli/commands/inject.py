@@ -1,7 +1,6 @@
 """`habitat-webhook inject`: print manifests as the webhook would change them, without a cluster."""
 
-from collections.abc import Collection, Iterable, Iterator, Mapping
-from dataclasses import replace
+from collections.abc import Iterator, Mapping
 from functools import partial
 
 import click
@@ -11,63 +10,16 @@ from webhook.cli.group import Command
 from webhook.cli.manifests.injection import inject_workload
 from webhook.cli.manifests.metadata import namespace_lookup
 from webhook.cli.manifests.pipeline import transform_manifests
+from webhook.cli.manifests.strictness import judge_warnings, parse_codes
 from webhook.cli.manifests.templates import ASSUMED_NAMESPACE, for_each_template
 from webhook.cli.options.common import domain_option, parsed_by, shared_rings_option
 from webhook.cli.options.manifests import manifest_options, policy_options
-from webhook.cli.output.report import ReportEntry, Status
-from webhook.common.findings.apply_warnings import ApplyWarning
-from webhook.common.findings.file_warnings import FileWarning
-from webhook.common.findings.pod_causes import Cause
-from webhook.common.findings.pod_warnings import PodWarning
-from webhook.common.findings.ring_codes import RingCode
-from webhook.common.findings.warning import code_of
 from webhook.common.manifests.documents import ManifestReader
-from webhook.common.text import PROGRAM, closest_match, pluralize, quote_value
+from webhook.common.text import PROGRAM
 from webhook.diagnosis.explain.installation_context import InstallationContext
 from webhook.diagnosis.related_objects import RelatedObjects
 from webhook.inject.annotations.context import EngineSettings
 from webhook.inject.workloads import KubeObject, iter_objects
-
-_CODES = {kind.code.lower(): kind.code for kind in (*ApplyWarning, *PodWarning, *FileWarning, *RingCode, *Cause)}
-"""The last two kinds are what `status` would report about the other objects in the files."""
-
-_HARMLESS = (
-    FileWarning.COMMENTS_LOST.code,
-    PodWarning.SUPERVISOR_UPDATES_ITSELF.code,
-    PodWarning.CLAIM_NAMED_TWICE.code,
-    PodWarning.KEY_OPENED_TO_GROUP.code,
-)
-
-
-def _parse_codes(words: Iterable[str]) -> frozenset[str]:
-    """Return the codes of --ignore, which may be written in any case. Raises ValueError."""
-    codes = set()
-    for word in words:
-        code = _CODES.get(word.lower())
-        if code is None:
-            match = closest_match(word.lower(), tuple(_CODES))
-            advice = f"Did you mean {_CODES[match]}?" if match else "Give one code, as the report shows it."
-            raise ValueError(f"{quote_value(word)} is not the code of a warning. {advice}")
-        if code == FileWarning.REFUSED_AT_APPLY.code:
-            raise ValueError(f"{code} cannot be ignored, because `kubectl apply` fails, too. Correct the manifest.")
-        codes.add(code)
-    return frozenset(codes)
-
-
-def _judge_warnings(entry: ReportEntry, ignored: Collection[str], *, strict: bool) -> ReportEntry:
-    """Return an entry without the ignored warnings. With `strict`, the others make it invalid."""
-    warnings = tuple(warning for warning in entry.warnings if code_of(warning) not in ignored)
-    failures = tuple(warning for warning in warnings if code_of(warning) not in _HARMLESS)
-    if not (strict and failures) or entry.status is Status.INVALID:
-        return entry if warnings == entry.warnings else replace(entry, warnings=warnings)
-    return replace(
-        entry,
-        status=Status.INVALID,
-        headline=f"fails --strict, {pluralize(len(failures), 'warning')}:",
-        problems=failures,
-        warnings=tuple(warning for warning in warnings if code_of(warning) in _HARMLESS),
-    )
-
 
 _EPILOG = f"""\b
 Examples:
@@ -97,7 +49,7 @@ Exit status:
     "--ignore",
     "ignored",
     multiple=True,
-    callback=parsed_by(_parse_codes),
+    callback=parsed_by(parse_codes),
     metavar="CODE",
     help="Accept the warning with this code: do not show it, and do not fail on it. Can be repeated.",
 )
@@ -140,5 +92,5 @@ def inject(
         inject_workload, installation=installation, find_namespace=find_namespace, related=related
     )
     transform = for_each_template(inject_template, manifests, namespace)
-    judge = partial(_judge_warnings, ignored=ignored, strict=strict)
+    judge = partial(judge_warnings, ignored=ignored, strict=strict)
     transform_manifests(manifests, transform, output, "injected", keep_going=keep_going, judge=judge)

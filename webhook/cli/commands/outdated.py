@@ -9,7 +9,8 @@ import click
 
 from webhook.cli.errors import ErrorExit
 from webhook.cli.group import Command
-from webhook.cli.manifests.image_tags import Comparison, ImageStatus, compare_with_channels, update_files
+from webhook.cli.manifests.image_tags import Comparison, ImageStatus, compare_with_channels
+from webhook.cli.manifests.tag_updates import update_files
 from webhook.cli.options.builder import ENVIRONMENT_HELP, builder_client, builder_options
 from webhook.cli.options.manifests import file_options
 from webhook.cli.output.formats import output_option, print_result
@@ -34,7 +35,6 @@ Exit status:
   1  images are outdated
   2  invalid usage, unreadable input, or a workload that cannot be compared with its channel
 """
-
 
 _JSON_VERSION = 1
 

@@ -7,7 +7,7 @@ import click
 from webhook.cli.group import Command
 from webhook.cli.options.ring_selection import ring_options
 from webhook.cli.output.formats import EXIT_ERRORS_FOUND, format_option
-from webhook.cli.output.status_text import StatusPrinter
+from webhook.cli.output.status_printer import StatusPrinter
 from webhook.common.findings.links import DOCS_URL
 from webhook.common.findings.model import FINDINGS_PAGE
 from webhook.common.text import PROGRAM

@@ -18,7 +18,8 @@ from webhook.common.names.keys import PREFIX, SWITCHOVER, SWITCHOVER_REFUSED
 from webhook.common.runtime.errors import CommandError
 from webhook.common.runtime.terminal import echo, warn
 from webhook.common.text import PROGRAM, escape_controls, quote_value
-from webhook.diagnosis.cluster.connection import api_errors, connect, describe_connection_error
+from webhook.diagnosis.cluster.api_errors import api_errors, describe_connection_error
+from webhook.diagnosis.cluster.connection import connect
 from webhook.diagnosis.cluster.pod_watch import PodWatch, watch_pods
 from webhook.diagnosis.explain.resources import (
     ARGO_ROLLOUT,

@@ -44,7 +44,7 @@ def version(kubeconfig: Path | None, context: str, output: str, *, client_only: 
 def _server_version(kubeconfig: Path | None, context: str) -> tuple[str | None, str]:
     """Return the version of the installed webhook, or None and the reason why it is unknown."""
     from webhook.common.kube.client import Client
-    from webhook.diagnosis.cluster.connection import describe_connection_error
+    from webhook.diagnosis.cluster.api_errors import describe_connection_error
     from webhook.diagnosis.explain.installed import ADMISSION_SELECTOR, DEPLOYMENTS, version_of
 
     try:

@@ -31,8 +31,7 @@ SecretKeys = Mapping[str, Mapping[str, frozenset[str]]]
 _Replacements = Mapping[Path, Sequence[dict[str, Any]]]
 """The objects that replace an object, by the path of that object in its document."""
 
-
-GROUP, KIND = "habitat.sh", "Habitat"
+_OPERATOR_GROUP, _HABITAT_KIND = "habitat.sh", "Habitat"
 
 _DROPPED_LABELS = ("habitat", "topology", "operator.habitat.sh/topology")
 """Labels of the operator's pods that converted pods do not have."""
@@ -63,7 +62,7 @@ def convert_document(
     replacements: dict[Path, Sequence[dict[str, Any]]] = {}
     for kube_object in iter_objects(document.value):
         if habitat := _owning_habitat(kube_object.value):
-            headline = f"left out: the operator created it for {KIND}/{habitat}."
+            headline = f"left out: the operator created it for {_HABITAT_KIND}/{habitat}."
             entry = ReportEntry(kube_object.label, Status.SKIPPED, headline)
             replacements[kube_object.path] = ()
         elif _is_habitat(kube_object):
@@ -84,7 +83,7 @@ def convert_document(
 
 def _is_habitat(kube_object: KubeObject) -> bool:
     """Return whether the object is of the operator's kind. Some tutorials omit the apiVersion."""
-    return kube_object.kind == KIND and kube_object.api_version.partition("/")[0] in (GROUP, "")
+    return kube_object.kind == _HABITAT_KIND and kube_object.api_version.partition("/")[0] in (_OPERATOR_GROUP, "")
 
 
 def _with_type_fields(habitat: KubeObject) -> dict[str, Any]:
@@ -107,13 +106,13 @@ def _conversion_entry(habitat: KubeObject, conversion: Conversion) -> ReportEntr
 
 def _unconverted_entry(kube_object: KubeObject, document: Document) -> ReportEntry:
     group = kube_object.api_version.partition("/")[0]
-    if not kube_object.kind and group == GROUP:
-        problem = f"kind: it is missing; add kind: {KIND} ({document.location})"
+    if not kube_object.kind and group == _OPERATOR_GROUP:
+        problem = f"kind: it is missing; add kind: {_HABITAT_KIND} ({document.location})"
         return ReportEntry(document.location, Status.INVALID, "error", problems=(problem,))
     if not kube_object.kind:
         return not_an_object_entry(document)
     warnings = _lost_selectors(kube_object.value)
-    if group == GROUP:
+    if group == _OPERATOR_GROUP:
         warnings.append(f"the API server no longer knows it: {_advice_for_other_kind(kube_object.kind)}; remove it")
     headline = f"skipped: {Skip.NOT_A_HABITAT.code}: it is unchanged."
     return ReportEntry(kube_object.label, Status.SKIPPED, headline, tuple(warnings))
@@ -164,7 +163,7 @@ def _lost_selectors(value: Any) -> list[str]:
 def _owning_habitat(value: Mapping[str, Any]) -> str:
     """Return the name of the Habitat object that owns an object, or ""."""
     for reference in sequence(mapping(value, "metadata"), "ownerReferences"):
-        if isinstance(reference, dict) and reference.get("kind") == KIND:
+        if isinstance(reference, dict) and reference.get("kind") == _HABITAT_KIND:
             return str(reference.get("name"))
     return ""
 

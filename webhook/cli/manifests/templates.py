@@ -1,17 +1,15 @@
 """Apply a change to the pod template of every workload in a document, for `inject` and `uninject`."""
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from typing import Any, NamedTuple
+from typing import Any
 
+from webhook.cli.manifests.flux import with_template
 from webhook.cli.manifests.pipeline import DocumentResult, DocumentTransform
 from webhook.cli.output.report import ReportEntry, Status, not_an_object_entry
 from webhook.common.findings.file_warnings import FileWarning, Skip
 from webhook.common.manifests.documents import Document, ManifestReader
-from webhook.common.manifests.substitution import DISABLED, MARKER, count_variables
 from webhook.common.objects.raw import controller_of, mapping
-from webhook.inject.patch import escape
-from webhook.inject.uninject import uninject
 from webhook.inject.workloads import TEMPLATES, KubeObject, iter_objects, json_pointer, value_at, with_values
 
 ASSUMED_NAMESPACE = "default"
@@ -21,12 +19,6 @@ _KINDS_WITH_IMMUTABLE_TEMPLATE = {"Pod", "Job"}
 _PARTIAL_OBJECT = (
     "it is unchanged, because it has only some fields of a {kind}. "
     "If it is a kustomize patch, inject the output of `kubectl kustomize`."
-)
-
-
-_OWN_VARIABLES_NOTE = (
-    "A workload has ${...} or $$ of its own, so it is not marked for Flux, whose postBuild would break the injected "
-    f"scripts. If Flux applies it, let the webhook inject it instead, or add the annotation {MARKER}: {DISABLED}."
 )
 
 
@@ -69,7 +61,7 @@ def for_each_template(
             known_namespace = kube_object.namespace if path is None else namespace or ASSUMED_NAMESPACE
             entry = replace(change.entry, namespace=known_namespace)
             if entry.status is Status.CHANGED and path is not None:
-                marked = _with_template(kube_object, change.template)
+                marked = with_template(kube_object, change.template)
                 entry = replace(entry, note=f"{entry.note} {marked.note}".strip())
                 objects.append((kube_object.path, marked.value))
                 changed.append((kube_object, namespace, change.operations, marked.operations))
@@ -153,44 +145,3 @@ def _object_patch(
         for operation in operations
     ]
     return {**reference, "patch": [*patch, *marker]}
-
-
-class _Marked(NamedTuple):
-    """A changed workload. `operations` is the part of its JSON Patch that adds or removes the marker."""
-
-    value: Mapping[str, Any]
-    operations: tuple[dict[str, Any], ...] = ()
-    note: str = ""
-
-
-def _with_template(workload: KubeObject, template: Any) -> _Marked:
-    """Return a workload with another pod template, and with the marker that it needs.
-
-    The marker is the user's decision if the workload has variables of its own. Otherwise, it affects only our scripts.
-    """
-    path = workload.template_path or ()
-    updated = with_values(workload.value, [(path, template)])
-    metadata = dict(mapping(updated, "metadata"))
-    annotations = dict(mapping(metadata, "annotations"))
-    is_marked = MARKER in annotations or MARKER in mapping(metadata, "labels")
-    before, after = count_variables(workload.value), count_variables(updated)
-    own = before and count_variables(with_values(updated, [(path, uninject(template))]))
-    needs_marker = after > own and not is_marked and not metadata.get("uid")  # Objects from a cluster are not in Git.
-    if own:
-        return _Marked(updated, note=_OWN_VARIABLES_NOTE if needs_marker else "")
-    field = (
-        ("metadata", "annotations", escape(MARKER)) if annotations.keys() - {MARKER} else ("metadata", "annotations")
-    )
-    operation: dict[str, Any]
-    if needs_marker and metadata:
-        metadata["annotations"] = annotations | {MARKER: DISABLED}
-        operation = {"op": "add", "value": DISABLED if annotations else {MARKER: DISABLED}}
-    elif before and not after and annotations.pop(MARKER, None):
-        metadata["annotations"], operation = annotations, {"op": "remove"}
-        if not annotations:
-            del metadata["annotations"]
-    else:
-        return _Marked(updated)
-    return _Marked(
-        {**updated, "metadata": metadata}, ({"op": operation["op"], "path": json_pointer(field)} | operation,)
-    )

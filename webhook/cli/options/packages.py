@@ -22,8 +22,9 @@ from webhook.packages.images.habitat.builder_lookup import find_latest
 from webhook.packages.images.habitat.errors import PackageError
 from webhook.packages.images.habitat.ident import Ident
 from webhook.packages.images.habitat.keys import PinnedKeys
-from webhook.packages.images.habitat.local_build import LocalBuild, find_build, hab_cache, is_build_output
+from webhook.packages.images.habitat.local_build import LocalBuild, find_build, is_build_output
 from webhook.packages.images.habitat.local_folder import LocalFolder
+from webhook.packages.images.habitat.local_hab import hab_cache
 from webhook.packages.images.habitat.release import Package
 from webhook.packages.images.habitat.sources import Sources
 from webhook.packages.images.habitat.unpack import SizeLimit

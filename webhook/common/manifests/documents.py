@@ -15,7 +15,7 @@ import click
 from webhook.common.manifests.encoding import decode
 from webhook.common.manifests.json_stream import dump_json, is_json_object, read_json
 from webhook.common.manifests.nodes import AliasBudget, YamlDocument, read_stream, value_of
-from webhook.common.manifests.repairs import json_hint
+from webhook.common.manifests.syntax_hints import json_hint
 from webhook.common.runtime.errors import UnreadableInputError
 from webhook.common.runtime.terminal import echo
 

@@ -12,8 +12,9 @@ from typing import Any, Literal
 import yaml
 
 from webhook.common.manifests.events import PARSER, mask_colons
-from webhook.common.manifests.repairs import find_repair, find_unprintable, yaml_hint
+from webhook.common.manifests.repairs import find_repair
 from webhook.common.manifests.scalars import Scalar, json_number, key_text, resolve_plain
+from webhook.common.manifests.syntax_hints import find_unprintable, yaml_hint
 from webhook.common.runtime.errors import UnreadableInputError
 
 MAX_DEPTH = 200

@@ -1,4 +1,4 @@
-"""Tell the rounds about Services, and request a round when one that a pod binds to has changed."""
+"""Define the feature that watches the Services to which pods bind."""
 
 from webhook.controller.core.controller import RingController
 from webhook.controller.core.feature import Feature
@@ -11,8 +11,10 @@ class Binds(Feature):
     def __init__(self, core: RingController, rounds: Rounds) -> None:
         self._index, self._rounds = core.context.index, rounds
         others = "!=".join(MANAGED_BY)
-        services = core.watch("services", bound_service, self._on_service, name="bound services", labels=others)
-        rounds.loop.find_service = lambda namespace, name: services.get(f"{namespace}/{name}")
+        self._services = core.watch("services", bound_service, self._on_service, name="bound services", labels=others)
+
+    def find_service(self, namespace: str, name: str) -> BoundService | None:
+        return self._services.get(f"{namespace}/{name}")
 
     def _on_service(self, old: BoundService | None, new: BoundService | None) -> None:
         if old != new and (current := new or old):

@@ -1,4 +1,4 @@
-"""Reconcile the certificates: read them, repair the caBundles, and apply the steps of certs/rotation.py.
+"""Reconcile the certificates in the cluster, by the steps of certs/rotation.py.
 
 Two leaders at the same time would do no harm. Webhook configurations are read before the CAs, and a repair carries the
 resourceVersion of the configuration that was read. So if a leader has read the CAs before the next one was published,
@@ -7,12 +7,13 @@ resourceVersion of its Secret.
 """
 
 import math
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from datetime import datetime, timedelta
+from datetime import datetime
 
 from certs import authorities, bundle, leaf, rotation
 from certs.authority import CertificateError
+from certs.bundle_tracker import BundleTracker
 from certs.leaf import Leaf
 from certs.rotation import LEAF_ACTIONS, RotationAction, RotationPolicy, Snapshot, Step
 from certs.stores import ConflictError, SecretContent, SecretStore
@@ -47,9 +48,6 @@ _EVENT_REASONS = {
     RotationAction.PUBLISH: EventReason.CA_PUBLISHED,
     RotationAction.ISSUE: EventReason.LEAF_ISSUED,
 }
-
-MAX_GAP_SECONDS = 45.0
-"""After this many seconds without an observation, earlier ones no longer count."""
 
 
 class _RefusedError(Exception):
@@ -276,27 +274,3 @@ def _check_ours(secret: SecretStore, content: SecretContent | None) -> None:
             "and allow the controller to use them. "
             "To use your own certificates, set the Helm value certificates.mode to certManager or none",
         )
-
-
-class BundleTracker:
-    """Records since when each CA has been in every caBundle. Times are seconds of a monotonic clock."""
-
-    def __init__(self) -> None:
-        self._since: dict[str, float] = {}
-        self._observed_at = float("-inf")
-
-    def observe(self, bundles: Sequence[bytes], authorities: Iterable[str], now: float) -> None:
-        """Record which of the `authorities`, given by fingerprint, are in all of the managed `bundles`.
-
-        If there are no bundles, every CA counts as present.
-        """
-        if now - self._observed_at > MAX_GAP_SECONDS:
-            self._since.clear()
-        self._observed_at = now
-        bundled = [bundle.fingerprints(pem) for pem in bundles]
-        in_all_bundles = {ca for ca in authorities if all(ca in fingerprints for fingerprints in bundled)}
-        self._since = {ca: self._since.get(ca, now) for ca in in_all_bundles}
-
-    def time_in_bundles(self, now: float) -> dict[str, timedelta]:
-        """Return how long each CA has been in every caBundle. CAs that are missing from any are omitted."""
-        return {ca: timedelta(seconds=now - since) for ca, since in self._since.items()}

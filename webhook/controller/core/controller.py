@@ -51,7 +51,7 @@ def new_queue() -> WorkQueue[Ring]:
 
 
 class RingController:
-    """The `Runnable` that reconciles rings. Add its `features` before it starts."""
+    """The `Runnable` that reconciles rings. Add its features before it starts."""
 
     def __init__(
         self,
@@ -66,7 +66,7 @@ class RingController:
         queue: WorkQueue[Ring],
         new_informer: Callable[..., Informer[Any]],
     ) -> None:
-        self.features: list[Feature] = []
+        self._features: list[Feature] = []
         self.queue, self.metrics, self._log, self._new_informer = queue, metrics, log, new_informer
         self._index = index = PodIndex(settings.shared())
         self._stopping, self._leading = threading.Event(), threading.Event()
@@ -89,6 +89,12 @@ class RingController:
         metrics.depth.set_function(lambda: len(self.queue))
         metrics.informer_silence.set_function(lambda: time.monotonic() - min(i.last_contact for i in self._informers))
 
+    def add_features(self, *features: Feature) -> None:
+        """Run the steps and the callbacks of these features, in this order."""
+        self._features += features
+        for feature in features:
+            self.reconciler.added += feature.steps
+
     def watch(self, resource: str, project: Any, on_change: Any, **options: Any) -> Mapping[str, Any]:
         """Add an informer, and return its cache."""
         client, settings = self.context.client, self.context.settings
@@ -106,7 +112,7 @@ class RingController:
         for informer in self._informers:
             informer.start()
         self.context.events.start()
-        for feature in self.features:
+        for feature in self._features:
             feature.start()
         for thread in self._threads:
             thread.start()
@@ -117,7 +123,7 @@ class RingController:
         self.queue.shutdown()
         for informer in self._informers:
             informer.stop()
-        for feature in self.features:
+        for feature in self._features:
             feature.stop()
         self.keyless.stop()
         self.reconciler.writer.stop()
@@ -149,12 +155,12 @@ class RingController:
 
     def _on_lease_moved(self, *, is_active: bool) -> None:
         self.reconciler.clear()
-        for feature in self.features:
+        for feature in self._features:
             feature.clear()
             feature.on_lease_moved(is_active=is_active)
 
     def _notify_features(self, ring: Ring) -> None:
-        for feature in self.features:
+        for feature in self._features:
             feature.on_ring(ring)
 
     def _runs_without_key(self, ring: Ring) -> bool:
@@ -175,7 +181,7 @@ class RingController:
             rings = self._index.remove(old)
         can_wait = new is None or (new.terminating_or_finished and not new.leader_label)
         self.enqueue(rings, min_delay=_TERMINATION_DEBOUNCE if can_wait else 0.0)
-        for feature in self.features:
+        for feature in self._features:
             feature.on_pod(old, new, rings)
 
     def _on_pods_relisted(self, namespace: str, listed_at: float) -> None:
@@ -248,7 +254,7 @@ class RingController:
     def _tick(self) -> None:
         while not self._stopping.wait(_TICK_SECONDS):
             self._update_gauges()
-            for feature in self.features:
+            for feature in self._features:
                 if self.context.allowed():
                     feature.tick()
                 elif not self._leading.is_set():

@@ -1,11 +1,36 @@
 """Define what the core tells the features that build on it."""
 
+from collections.abc import Sequence
+from dataclasses import dataclass
+
 from webhook.common.names.rings import Ring
+from webhook.controller.core.reconciliation import Step
 from webhook.rings.core.pods import RingPod
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Steps:
+    """The steps of a feature, by their place among those of the core. `reconciler.py` has the whole order."""
+
+    first: Sequence[Step] = ()
+    """For writes on which the clients of a service wait."""
+    before_peers: Sequence[Step] = ()
+    after_peers: Sequence[Step] = ()
+    last: Sequence[Step] = ()
+    without_ring: Sequence[Step] = ()
+    """For the pods of a namespace that are in no ring."""
+    standby: Sequence[Step] = ()
+    """For a controller without the Lease, which runs no other step."""
+
+    def __add__(self, other: Steps) -> Steps:
+        """Return the steps of both, with those of `other` last in each place."""
+        return Steps(**{place: (*getattr(self, place), *getattr(other, place)) for place in self.__slots__})
+
+
 class Feature:
-    """A feature adds its steps to the reconciler when it is created, and overrides the methods that it needs."""
+    """A feature declares its `steps`, and overrides the methods that it needs. `features.py` connects it."""
+
+    steps = Steps()
 
     def start(self) -> None:
         """Start the feature's threads."""

@@ -2,11 +2,11 @@
 
 import math
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
 from typing import Any
 
 from webhook.common.names.rings import Ring
 from webhook.controller.core.context import RingContext
+from webhook.controller.core.feature import Steps
 from webhook.controller.core.keys import KeyReconciler
 from webhook.controller.core.peers import PeerReconciler
 from webhook.controller.core.reconciliation import Failure, Reconciliation, Step
@@ -16,28 +16,15 @@ from webhook.controller.core.writes import PodWriter
 from webhook.controller.refusals import RETRY_SECONDS
 
 
-@dataclass(frozen=True, slots=True)
-class AddedSteps:
-    """The places at which features add their own steps."""
-
-    first: list[Step] = field(default_factory=list)
-    """For writes on which the clients of a service wait."""
-    before_peers: list[Step] = field(default_factory=list)
-    after_peers: list[Step] = field(default_factory=list)
-    last: list[Step] = field(default_factory=list)
-    without_ring: list[Step] = field(default_factory=list)
-    """For the pods of a namespace that are in no ring."""
-    standby: list[Step] = field(default_factory=list)
-    """For a controller without the Lease, which runs no other step."""
-
-
 class Reconciler:
     """Runs the steps. `services` is the cache of a watch, and `on_tokens` gets a ring whose tokens have changed."""
 
     def __init__(
         self, context: RingContext, services: Mapping[str, dict[str, Any]], on_tokens: Callable[[Ring], None]
     ) -> None:
-        self.context, self.added = context, AddedSteps()
+        self.context = context
+        self.added = Steps()
+        """The steps of all features."""
         self.writer = PodWriter(context)
         self.services = ServiceReconciler(context, services)
         self.peers = PeerReconciler(context, self.writer)

@@ -6,21 +6,20 @@ for the API server, so that a slow Builder cannot delay the rollback of a failed
 
 import time
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 from functools import partial
-from pathlib import Path
 
 from webhook.common.findings.event_reasons import EventReason
 from webhook.common.findings.writes import FOLLOW_CONTROLLER, Write
 from webhook.common.kube.errors import ApiError
 from webhook.common.kube.scope import ScopedInformer, collection_paths
-from webhook.common.objects.rollout import KINDS, Rollout, RolloutStage
-from webhook.common.runtime.log import Log, format_stack
+from webhook.common.objects.rollout import KINDS, RolloutStage
+from webhook.common.runtime.log import format_stack
 from webhook.common.runtime.loop import Loop
-from webhook.common.runtime.settings import flag
 from webhook.controller.follow.channels import ChannelCache
+from webhook.controller.follow.clients import ClientCache
 from webhook.controller.follow.images import ImageCache, image_builder_client
 from webhook.controller.follow.metrics import FollowMetrics
 from webhook.controller.follow.planner import (
@@ -31,15 +30,13 @@ from webhook.controller.follow.planner import (
     plan_update,
     resume_instructions,
 )
+from webhook.controller.follow.stalls import StallDetector
 from webhook.controller.follow.workload import Workload, parse_workload
 from webhook.controller.manager import ControllerContext
 from webhook.controller.refusals import RETRY_SECONDS, Refusals
-from webhook.controller.settings import ControllerSettings
 from webhook.packages.images.follow import Follower
-from webhook.packages.images.habitat.builder_client import BuilderClient, ReleaseQuery
+from webhook.packages.images.habitat.builder_client import ReleaseQuery
 from webhook.packages.images.habitat.release import Release
-from webhook.packages.images.http import HttpClient
-from webhook.packages.images.oci.registry import ImageChecker, load_allowed_registries
 from webhook.packages.images.service.request import ImageRequest
 from webhook.rings.core.pods import RingPod
 
@@ -61,9 +58,6 @@ _STATES_WITH_WARNING = frozenset(
     }
 )
 """The states that cause a Warning Event, because the user has to act."""
-
-_REQUEST_SPACING_SECONDS = 0.5
-"""The minimum time between two requests. Builder allows 2 requests a second."""
 
 
 class FollowController:
@@ -269,108 +263,3 @@ class FollowController:
 
 def _release_query(workload: Workload) -> ReleaseQuery | None:
     return (workload.follows.package, workload.follows.channel) if isinstance(workload.follows, Follower) else None
-
-
-class StallDetector:
-    """Tracks since when each rollout has made no progress.
-
-    A rollout has stalled after `deadline` seconds without progress, unless it has a deadline of its own.
-    """
-
-    def __init__(self, deadline: float) -> None:
-        self._default_deadline = deadline
-        self._running: Mapping[str, tuple[Rollout, float]] = {}
-
-    def reset(self) -> None:
-        self._running = {}
-
-    def observe(self, workloads: Iterable[tuple[str, Workload]]) -> frozenset[str]:
-        """Return the keys of the workloads whose rollouts have stalled. Pass all workloads on every call.
-
-        As in Kubernetes, the timer restarts when a paused rollout is resumed.
-        """
-        now, running = time.monotonic(), {}
-        for key, workload in workloads:
-            rollout = workload.rollout
-            if rollout.stage is RolloutStage.RUNNING and not workload.paused:
-                previous, since = self._running.get(key, (rollout, now))
-                running[key] = rollout, since if rollout.is_unchanged_since(previous) else now
-        self._running = running
-        return frozenset(key for key, (rollout, since) in running.items() if now - since >= self._deadline(rollout))
-
-    def _deadline(self, rollout: Rollout) -> float:
-        return self._default_deadline if rollout.deadline is None else rollout.deadline
-
-
-class ClientCache:
-    """Holds the clients for Builder and registries, and recreates them every interval because Secrets change."""
-
-    def __init__(self, settings: ControllerSettings, log: Log) -> None:
-        self._settings = settings
-        self._log = log
-        self._expires_at = 0.0
-        self._authorities: bytes | None = None
-        self._http: HttpClient | None = None
-        self._builder: BuilderClient
-        self._registries: ImageChecker
-
-    @property
-    def builder(self) -> BuilderClient:
-        self._refresh()
-        return self._builder
-
-    @property
-    def registries(self) -> ImageChecker:
-        self._refresh()
-        return self._registries
-
-    def _refresh(self) -> None:
-        settings, now = self._settings, time.monotonic()
-        if now < self._expires_at:
-            return
-        http, path = self._http_client(), settings.follow_token_file
-        builder = self._try_read(
-            "follow_token_file", lambda: self._builder_client(http, Path(path).read_text().strip() if path else "")
-        )
-        self._builder = builder or self._builder_client(http, "")
-        names = settings.registries()
-        allowed = self._try_read(
-            "follow_registry_config", lambda: load_allowed_registries(names, settings.follow_registry_config)
-        )
-        self._registries = ImageChecker(allowed or load_allowed_registries(names), http)
-        self._expires_at = now + settings.follow_interval
-
-    def _http_client(self) -> HttpClient:
-        """Return the HTTP client. It is reused until the CA file changes, because loading all CAs is slow."""
-        file, chart_value = self._settings.follow_ca, "follow.caConfigMap"
-        authorities = self._try_read("follow_ca", lambda: Path(file).read_bytes() if file else b"")
-        if self._http is None or authorities != self._authorities:
-            usable = self._try_read("follow_ca", lambda: HttpClient(file, chart_value)) if authorities else None
-            self._http, self._authorities = usable or HttpClient("", chart_value), authorities
-        return self._http
-
-    def _builder_client(self, http: HttpClient, token: str) -> BuilderClient:
-        url, target = self._settings.follow_builder, self._settings.follow_target
-        return BuilderClient(
-            url,
-            token,
-            target,
-            http=http,
-            retry=False,
-            spacing=_REQUEST_SPACING_SECONDS,
-            setting="follow.builderTokenSecret",
-        )
-
-    def _try_read[T](self, setting: str, read: Callable[[], T]) -> T | None:
-        """Return the result of `read`, or log a warning and return None if the file of the setting is unusable.
-
-        This is not fatal, because the file may appear or be corrected later.
-        """
-        try:
-            return read()
-        except (OSError, ValueError) as error:
-            # Omit the text of a ValueError, which may contain a part of the file.
-            reason = error.strerror if isinstance(error, OSError) else "its content is invalid"
-            file = getattr(self._settings, setting)
-            self._log("warning", f"the file of {flag(setting)} cannot be used", file=file, error=reason)
-            return None

@@ -2,7 +2,7 @@
 
 from webhook.common.names.rings import Ring
 from webhook.controller.core.controller import RingController
-from webhook.controller.core.feature import Feature
+from webhook.controller.core.feature import Feature, Steps
 from webhook.controller.core.reconciliation import Reconciliation
 from webhook.controller.healing.states import StateReconciler
 from webhook.controller.metrics import ControllerMetrics
@@ -15,8 +15,7 @@ class Healing(Feature):
     def __init__(self, core: RingController, rounds: Rounds, metrics: ControllerMetrics) -> None:
         self.states = StateReconciler(core.reconciler.services, rounds.keys, metrics, rounds.request)
         self.crash_looping, self.not_listening = self.states.crash_looping, self.states.not_listening
-        rounds.listeners.append(self.states.on_round)
-        core.reconciler.added.last.extend((self.states.reconcile, lambda run: self._list_applied(run.ring)))
+        self.steps = Steps(last=[self.states.reconcile, lambda run: self._list_applied(run.ring)])
         self._core = core
 
     def clear(self) -> None:
@@ -36,7 +35,7 @@ class HealingOff(Feature):
 
     def __init__(self, core: RingController) -> None:
         self._services = core.reconciler.services
-        core.reconciler.added.last.append(self._remove_state)
+        self.steps = Steps(last=[self._remove_state])
 
     def crash_looping(self) -> list[RingPod]:
         return []

@@ -18,7 +18,7 @@ from webhook.controller.rounds.own_keys import OwnKeys
 from webhook.rings.core import service
 from webhook.rings.core.pods import RingPod, full_name
 from webhook.rings.observation.client import ProbeError
-from webhook.rings.observation.supervisors import BrokenLinks
+from webhook.rings.observation.links import BrokenLinks
 from webhook.rings.reporting import service_state
 from webhook.rings.reporting.health import MemberAddress, NameSample, RingHealth, assess_health, unknown_keys
 from webhook.rings.reporting.health_findings import bind_findings, closed_ports, crash_loops, health_findings

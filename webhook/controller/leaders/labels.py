@@ -18,23 +18,21 @@ from webhook.controller.metrics import ControllerMetrics
 from webhook.rings.core import service
 from webhook.rings.core.pod_parser import ring_pod
 from webhook.rings.core.pods import LEADER_MANAGER, LEADS, RingPod, leader_groups, short_name
+from webhook.rings.leaders.effects.follower_label import FollowerChange, follower_changes
 from webhook.rings.leaders.effects.labels import (
-    FollowerChange,
     LabelChange,
     LabelClaim,
     ReadClaims,
     Step,
-    SwitchoverResponse,
     WriteClaim,
     claims_text,
-    follower_changes,
     label_steps,
     labels_to_remove,
     parse_label_claims,
-    switchover_responses,
     unlabeled_leader,
     waits_for_older_pods,
 )
+from webhook.rings.leaders.effects.switchover_responses import SwitchoverResponse, switchover_responses
 from webhook.rings.leaders.record import NO_RECORD
 from webhook.rings.leaders.state import Leadership
 from webhook.rings.reporting.outages import needs_leader

@@ -1,5 +1,6 @@
 """Talk to the Supervisors of each ring in rounds, for healing, leaders, and binds (testbed/supervisor.md#gossip).
 
 `loop` runs the rounds of all rings on its `workers`, and `webhook.rings.rounds` says what a round does. `client` probes
-Supervisors and sends them messages, with the keys of `own_keys`. The workers notice at once when a leader ends.
+Supervisors over `tcp`, and sends them messages over `zmtp`, with the keys of `own_keys`. `connections` notices at once
+when a leader ends. `limiter` gives each namespace its share of the threads and the memory.
 """

@@ -1,24 +1,23 @@
-"""Probe the HTTP gateway of Supervisors, and send messages to their gossip port.
+"""Implement the controller's client for Supervisors over the network.
 
 A pod can respond with anything, as slowly as it likes, so size and time are limited. That is why this module has its
 own HTTP client: libraries limit the time of each read, and not that of the whole response.
 """
 
 import contextlib
-import errno
 import re
 import socket
 import ssl
-import struct
-import sys
 import threading
 import time
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 from functools import partial
 from urllib.parse import quote
-from weakref import WeakValueDictionary
 
+from webhook.controller.rounds.limiter import NamespaceLimiter
+from webhook.controller.rounds.tcp import open_connection, refuses
+from webhook.controller.rounds.zmtp import push
 from webhook.rings.core.pods import RingPod
 from webhook.rings.gossip.large_response import (
     TooLargeError,
@@ -65,12 +64,6 @@ _CONTENT_LENGTH = re.compile(rb"\r\ncontent-length: *([0-9]{1,20})\r\n", re.IGNO
 _HEALTH_STATUSES = (b"200", b"500", b"503")
 """The gateway sends the output of a health check with each of these."""
 
-# The gossip port is a ZeroMQ PULL socket (ZMTP 3.0, mechanism NULL).
-_GREETING = b"\xff" + bytes(8) + b"\x7f" + b"\x03\x00" + b"NULL".ljust(20, b"\0") + bytes(32)
-_READY = b"\x05READY\x0bSocket-Type\x00\x00\x00\x04PUSH"
-_COMMAND, _LONG = 4, 2
-_MAX_SHORT_FRAME_BYTES = 255
-
 
 @dataclass(frozen=True, slots=True)
 class _Query[T]:
@@ -80,20 +73,6 @@ class _Query[T]:
     decode: Callable[[bytearray], T]
     max_bytes: int
     statuses: Collection[bytes] = (b"200",)
-
-
-class NamespaceLimiter:
-    """Gives each namespace a limited share of a resource, so that one namespace cannot block the others."""
-
-    def __init__(self, limit: int) -> None:
-        self._limit = limit
-        self._lock = threading.Lock()
-        self._semaphores: WeakValueDictionary[str, threading.BoundedSemaphore] = WeakValueDictionary()
-
-    def semaphore(self, namespace: str) -> threading.BoundedSemaphore:
-        """Return the semaphore of a namespace. Keep a reference while you hold it, because unused ones are dropped."""
-        with self._lock:
-            return self._semaphores.setdefault(namespace, threading.BoundedSemaphore(self._limit))
 
 
 class HttpGossipClient:
@@ -151,11 +130,11 @@ class HttpGossipClient:
         return response
 
     def refuses_ports(self, pod: RingPod, ports: Collection[int]) -> bool:
-        return all(_refuses(pod.address.partition(":")[0], port, CONNECT_SECONDS) for port in ports)
+        return all(refuses(pod.address.partition(":")[0], port, CONNECT_SECONDS) for port in ports)
 
     def ping_redis(self, pod: RingPod, port: int) -> ProbeError | None:
         try:
-            connection = _open_connection(pod.address.partition(":")[0], port, CONNECT_SECONDS)
+            connection = open_connection(pod.address.partition(":")[0], port, CONNECT_SECONDS)
         except OSError:
             return ProbeError.UNREACHABLE
         with connection, contextlib.suppress(ConnectionError):
@@ -193,7 +172,7 @@ class HttpGossipClient:
     def _query_with[T](self, token: str, pod: RingPod, query: _Query[T]) -> T | ProbeError:
         try:
             with contextlib.ExitStack() as held:
-                connection = _open_connection(pod.address.partition(":")[0], pod.gateway.port, CONNECT_SECONDS)
+                connection = open_connection(pod.address.partition(":")[0], pod.gateway.port, CONNECT_SECONDS)
                 try:
                     received = self._get(connection, pod, query, token, held)
                 except TimeoutError:
@@ -255,110 +234,3 @@ def _content_length(beginning: bytes) -> int:
     """Return the length that a response announces, or 0 if it announces none."""
     header = _CONTENT_LENGTH.search(beginning.partition(b"\r\n\r\n")[0] + b"\r\n")
     return int(header[1]) if header else 0
-
-
-def push(address: tuple[str, int], *frames: bytes, timeout: float) -> None:
-    """Deliver frames in order, or raise OSError. A Supervisor never confirms that it has understood a frame.
-
-    The timeout applies to the connection, and again to everything after it, because a pod could respond forever.
-    """
-    with connect(address, timeout=timeout) as connection:
-        deadline = time.monotonic() + timeout
-        connection.sendall(b"".join(_zmtp_frame(0, frame) for frame in frames))
-        connection.shutdown(socket.SHUT_WR)
-        while _receive(connection, 4096, deadline):  # The peer closes once it has read everything.
-            pass
-
-
-def connect(address: tuple[str, int], *, timeout: float) -> socket.socket:
-    """Return a connection on which frames can be sent. Raise OSError if the peer does not accept frames."""
-    connection = socket.create_connection(address, timeout=timeout)
-    try:
-        deadline = time.monotonic() + timeout
-        connection.sendall(_GREETING + _zmtp_frame(_COMMAND, _READY))
-        if not _read_exactly(connection, len(_GREETING), deadline).startswith(_GREETING[:1]):
-            raise ConnectionError("the peer is not a ZeroMQ socket")
-        _, size = _read_exactly(connection, 2, deadline)  # Its READY command has less than 256 bytes.
-        _read_exactly(connection, size, deadline)
-    except BaseException:
-        connection.close()
-        raise
-    return connection
-
-
-def _receive(connection: socket.socket, max_bytes: int, deadline: float) -> bytes:
-    remaining = deadline - time.monotonic()
-    if remaining <= 0:
-        raise TimeoutError
-    connection.settimeout(remaining)
-    return connection.recv(max_bytes)
-
-
-def _read_exactly(connection: socket.socket, size: int, deadline: float) -> bytes:
-    received = b""
-    while len(received) < size:
-        if not (chunk := _receive(connection, size - len(received), deadline)):
-            raise ConnectionError("the peer closed the connection during the ZeroMQ handshake")
-        received += chunk
-    return received
-
-
-def _zmtp_frame(flags: int, body: bytes) -> bytes:
-    if len(body) <= _MAX_SHORT_FRAME_BYTES:
-        return bytes((flags, len(body))) + body
-    return bytes((flags | _LONG,)) + len(body).to_bytes(8) + body
-
-
-# Tell a closed port from a firewall that rejects the connection with ICMP, as kube-router does for a NetworkPolicy.
-#
-# `connect` fails with ECONNREFUSED in both cases. With IP_RECVERR, Linux also puts the ICMP message into the error
-# queue of the socket (ip(7)). A firewall that sends a TCP reset still looks like a closed port, and so does any
-# rejection before Linux 5.8, which added that for TCP (`tcp_v4_err` in net/ipv4/tcp_ipv4.c). So no refusal proves that
-# a process has ended. See `rings/observation/container_state.py` for the other evidence.
-
-
-def _refuses(host: str, port: int, timeout: float) -> bool:
-    """Return whether a port responds with a TCP reset. A service that listens sees no connection.
-
-    Some services crash if a client sends nothing. Without TCP_QUICKACK, Linux delays the last step of the handshake
-    by 200 ms (`tcp_rcv_synsent_state_process` in net/ipv4/tcp_input.c). With SO_LINGER, a reset takes its place.
-    """
-    connection = socket.socket()
-    if sys.platform == "linux":
-        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_QUICKACK, 0)
-        connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
-    try:
-        _connect(connection, host, port, timeout).close()
-    except OSError as error:
-        return isinstance(error, ConnectionRefusedError)
-    return False
-
-
-def _open_connection(host: str, port: int, timeout: float) -> socket.socket:
-    """Connect to an IPv4 address. Raise ConnectionRefusedError for a TCP reset, and otherwise another OSError."""
-    return _connect(socket.socket(), host, port, timeout)
-
-
-def _connect(connection: socket.socket, host: str, port: int, timeout: float) -> socket.socket:
-    try:
-        connection.settimeout(timeout)
-        if sys.platform == "linux":
-            connection.setsockopt(socket.IPPROTO_IP, socket.IP_RECVERR, 1)
-        connection.connect((host, port))
-    except OSError as error:
-        with connection:
-            if isinstance(error, ConnectionRefusedError) and _has_icmp_error(connection):
-                raise OSError(errno.EHOSTUNREACH, "the network has rejected the connection") from None
-        raise
-    return connection
-
-
-def _has_icmp_error(connection: socket.socket) -> bool:
-    if sys.platform != "linux":
-        return False
-    connection.settimeout(0)
-    try:
-        connection.recvmsg(0, 0, socket.MSG_ERRQUEUE)
-    except OSError:
-        return False
-    return True

@@ -1,13 +1,13 @@
-"""Request a round when a ring has changed, and pass its result on to the other features."""
+"""Define the feature that runs a round whenever a ring has changed."""
 
 import contextlib
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 
 from webhook.common.kube.election import NotLeadingError
 from webhook.common.names.rings import Ring
 from webhook.controller.core.controller import RingController
-from webhook.controller.core.feature import Feature
+from webhook.controller.core.feature import Feature, Steps
 from webhook.controller.core.reconciliation import Reconciliation
 from webhook.controller.manager import ControllerContext
 from webhook.controller.metrics import ControllerMetrics
@@ -15,10 +15,15 @@ from webhook.controller.rounds.client import HttpGossipClient
 from webhook.controller.rounds.loop import RoundLoop
 from webhook.controller.rounds.own_keys import OwnKeys
 from webhook.controller.rounds.workers import RoundWorkers
+from webhook.rings.binds.bound_services import FindService
 from webhook.rings.core.pods import RingPod
+from webhook.rings.leaders.tracker import Cluster
 from webhook.rings.rounds.result import RoundResult
 
 _SYNC_CHECK_SECONDS = 0.5
+
+Listener = Callable[[Ring, RoundResult], bool]
+"""It gets the result of a round, and returns whether its feature has something to write."""
 
 
 class Rounds(Feature):
@@ -32,8 +37,7 @@ class Rounds(Feature):
     ) -> None:
         self._core, self._index, self._metrics, self._log = core, core.context.index, metrics, context.log
         self._tokens = core.reconciler.tokens
-        self.listeners: list[Callable[[Ring, RoundResult], bool]] = []
-        """Each gets the result of a round, and returns whether its steps have something to write."""
+        self._listeners: Sequence[Listener] = ()
         self.keys = OwnKeys(core.context, core.reconciler.keys, self.request)
         self.loop = RoundLoop(
             new_client(self.keys.material, metrics.probed, self._tokens.of),
@@ -47,8 +51,19 @@ class Rounds(Feature):
             handover_delay=context.settings.handover_delay,
             new_workers=new_workers,
         )
-        core.reconciler.added.before_peers.append(lambda run: self.keys.load(run, run.pods))
-        core.reconciler.added.standby.append(self._load_credentials)
+        self.steps = Steps(before_peers=[lambda run: self.keys.load(run, run.pods)], standby=[self._load_credentials])
+
+    def connect(
+        self,
+        *,
+        cluster: Cluster,
+        read_records: Callable[[Ring], str],
+        find_service: FindService,
+        listeners: Sequence[Listener],
+    ) -> None:
+        """Say what a round reads from the other features, and which of them get its result. Call it before `start`."""
+        self.loop.cluster, self.loop.read_records, self.loop.find_service = cluster, read_records, find_service
+        self._listeners = listeners
 
     def request(self, *rings: Ring) -> None:
         """Run a round in these rings soon."""
@@ -80,7 +95,7 @@ class Rounds(Feature):
         if kinds := Counter(str(message.kind) for message in result.sent):
             self._log("info", "gossip messages sent", ring=str(ring), members=len(result.supervisors), **kinds)
         self.keys.observe(ring, self._index.pods(ring), result)
-        needs_write = [listener(ring, result) for listener in self.listeners]
+        needs_write = [listener(ring, result) for listener in self._listeners]
         if any(needs_write):
             self._core.queue.add(ring)
 

@@ -25,7 +25,7 @@ from webhook.diagnosis.explain.installed import arguments, pod_spec, policy_sour
 from webhook.diagnosis.explain.matching import ApiRequest, rules_match
 from webhook.diagnosis.explain.resources import POD
 from webhook.diagnosis.queries import labeled_namespaces, list_objects
-from webhook.diagnosis.status import image
+from webhook.diagnosis.status import architecture
 from webhook.diagnosis.status.unwatched import unwatched_findings
 from webhook.rings.core.pod_parser import ring_pod
 from webhook.rings.core.pods import SELECTOR
@@ -114,7 +114,7 @@ def replicas(snapshot: ClusterSnapshot) -> CheckResult:
     if nodes:
         advice = (
             "Set the Helm values serve.nodeSelector and controller.nodeSelector to the image's kubernetes.io/arch, "
-            f"or build the image for these nodes. See {image.LINK}"
+            f"or build the image for these nodes. See {architecture.ARCHITECTURE_LINK}"
         )
         return CheckResult(
             worst, f"{message}; the image is not built for the architecture of {join_names(nodes)}", advice

@@ -1,39 +1,31 @@
 """Read what the checks need from a cluster. Each part is read once, when it is first used."""
 
-from collections.abc import Iterable, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
-from functools import cached_property, partial
-from itertools import islice
+from functools import cached_property
 from typing import Any
 
 from webhook.admission.policy.policy import Policy
 from webhook.admission.policy.reader import PolicyError
 from webhook.common.kube.client import Client
-from webhook.common.kube.errors import ApiError, none_on_status
-from webhook.common.kube.paths import path_to
+from webhook.common.kube.errors import none_on_status
 from webhook.common.names.installation import DEFAULT_NAMESPACE
-from webhook.common.objects.raw import mapping, sequence, string
+from webhook.common.objects.raw import mapping
 from webhook.common.runtime.build import is_same_build
 from webhook.diagnosis.access import InstalledRole, Permission
 from webhook.diagnosis.certificates import CertificateReport, examine_certificates
+from webhook.diagnosis.check.architecture import incompatible_nodes
 from webhook.diagnosis.check.dry_run import DryRunResult, create_test_pod
 from webhook.diagnosis.explain import installed
 from webhook.diagnosis.explain.entries import KINDS, LABEL, WebhookEntry, watched_namespaces, webhook_entries
 from webhook.diagnosis.explain.explanation import compare_with_new_injection
 from webhook.diagnosis.explain.installation_context import DEFAULT_INSTALLATION, InstallationContext
 from webhook.diagnosis.explain.resources import DEPLOYMENT
-from webhook.diagnosis.queries import FailureLimit, collection_path, labeled_namespaces, list_objects, read_namespace
-from webhook.diagnosis.status.image import shows_wrong_architecture
+from webhook.diagnosis.queries import FailureLimit, labeled_namespaces, list_objects, read_namespace
 from webhook.inject.namespaces import Namespace
 
 Object = dict[str, Any]
-
-
-_CONTAINERS = ("serve", "controller")
-_MAX_CONTAINERS = 6
-_LOG_SECONDS = 3.0
 
 
 class ClusterSnapshot:
@@ -82,7 +74,7 @@ class ClusterSnapshot:
     @cached_property
     def incompatible_nodes(self) -> list[str]:
         """The nodes whose architecture is known to keep pods of the installation from running."""
-        return _incompatible_nodes(self.client, self.namespace)
+        return incompatible_nodes(self.client, self.namespace)
 
     @cached_property
     def roles(self) -> list[InstalledRole]:
@@ -179,39 +171,3 @@ class ClusterSnapshot:
 
     def _find_deployment(self, labels: str) -> Object | None:
         return next(list_objects(self.client, DEPLOYMENT.collection(self._namespace), labels), None)
-
-
-def _incompatible_nodes(client: Client, namespace: str) -> list[str]:
-    """Describe the nodes on which our pods fail for this reason. Raises ApiError."""
-    pods = list_objects(client, collection_path("/api/v1", "pods", namespace), LABEL)
-    failing = ((pod, status) for pod in pods for status in _failing_containers(pod))
-    nodes = set()
-    for pod, status in islice(failing, _MAX_CONTAINERS):
-        path = path_to("/api/v1/namespaces", namespace, "pods", pod["metadata"]["name"])
-        if none_on_status(partial(_cannot_run, client, path, status), 400, 404):  # The container may have no log.
-            nodes.add(string(mapping(pod, "spec"), "nodeName"))
-    return [_describe_node(client, name) for name in sorted(nodes)]
-
-
-def _failing_containers(pod: Mapping[str, Any]) -> list[Mapping[str, Any]]:
-    ours = (status for status in sequence(mapping(pod, "status"), "containerStatuses") if status["name"] in _CONTAINERS)
-    return [status for status in ours if "running" not in mapping(status, "state")]
-
-
-def _cannot_run(client: Client, pod_path: str, status: Mapping[str, Any]) -> bool:
-    waiting = mapping(mapping(status, "state"), "waiting")
-    if waiting and waiting.get("reason") != "CrashLoopBackOff":  # It has no log yet.
-        return shows_wrong_architecture((), [string(waiting, "message")])
-    # For a container that waits for its restart, the kubelet serves the last run's log.
-    log = client.log(
-        pod_path, status["name"], previous=False, lines=3, max_bytes=2048, seconds=_LOG_SECONDS, timestamps=True
-    )
-    return shows_wrong_architecture([line.partition(" ")[2] for line in log.decode(errors="replace").splitlines()], ())
-
-
-def _describe_node(client: Client, name: str) -> str:
-    with suppress(ApiError):
-        node = client.get(path_to("/api/v1/nodes", name), metadata_only=True)
-        if architecture := string(mapping(mapping(node, "metadata"), "labels"), "kubernetes.io/arch"):
-            return f"{name} ({architecture})"
-    return name

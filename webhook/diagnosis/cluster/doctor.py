@@ -13,9 +13,9 @@ from webhook.common.kube.paths import path_to
 from webhook.common.objects.raw import controller_of
 from webhook.common.runtime.errors import CommandError
 from webhook.common.text import PROGRAM, pluralize
-from webhook.diagnosis.cluster.connection import api_errors
+from webhook.diagnosis.cluster.api_errors import api_errors
+from webhook.diagnosis.cluster.injection_off import InjectionOff
 from webhook.diagnosis.cluster.installation import Installation, read_installation
-from webhook.diagnosis.cluster.next_pods import InjectionOff
 from webhook.diagnosis.cluster.ring_reader import RingOptions, RingReader
 from webhook.diagnosis.cluster.workload_ref import resolve_template
 from webhook.diagnosis.doctor.examine import Examiner, has_ready_endpoint, is_top_level

@@ -1,52 +1,37 @@
-"""Read why pods are not ready, and what they depend on: their configuration, bound Services, nodes, and budgets."""
+"""Read the objects that pods depend on, such as their configuration, their nodes, or their budgets."""
 
-from collections import defaultdict
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable
 from dataclasses import replace
 from functools import partial
-from itertools import islice
 
-from webhook.common.objects.raw import mapping, objects, sequence, string
-from webhook.controller.detection.missing_shell import shows_missing_shell
-from webhook.diagnosis.cluster.pod_events import PodEvents, last_steps, read_events
-from webhook.diagnosis.cluster.pod_logs import ObservedPod, PodLogs
+from webhook.common.objects.raw import mapping, sequence
+from webhook.diagnosis.cluster.bound_services import read_bound_services
+from webhook.diagnosis.cluster.pod_logs import ObservedPod
 from webhook.diagnosis.cluster.reads import Name, Object, Reads
 from webhook.diagnosis.explain.resources import (
-    AUTOSCALER,
     BUDGET,
-    BY_KIND,
-    ENDPOINT_SLICE,
     SECRET,
     SERVICE,
     SOURCES,
-    Resource,
 )
 from webhook.diagnosis.queries import list_objects
 from webhook.diagnosis.status.budgets import Budgets
 from webhook.diagnosis.status.causes import UnreadyReason
 from webhook.diagnosis.status.clustered import MembersServices
-from webhook.diagnosis.status.mounts import Mount, reason_from_mounts
 from webhook.diagnosis.status.nodes import NodeLabels
 from webhook.diagnosis.status.placement import quorums
-from webhook.diagnosis.status.reported import FlaggedPods
-from webhook.diagnosis.status.services import BindTarget, Evidence
-from webhook.diagnosis.status.startup import BLOCKED_GRACE_SECONDS, NO_SHELL, Stage, may_lack_shell
+from webhook.diagnosis.status.services import Evidence
 from webhook.diagnosis.status.update_strategy import Strategies, successors
 from webhook.diagnosis.variables import ABSENT, Values, read_values
-from webhook.rings.binds.bound_services import BoundService, bound_service
 from webhook.rings.configuration.sources import Source, SourceVersion, Versions, sources
 from webhook.rings.core.pods import RingPod
 from webhook.rings.leaders.placement import majority_node
 
 _MAX_NODES = 50
-_SERVICE_NAME = "kubernetes.io/service-name"
 
 # A projection is part of the key under which its results are cached, so each is created only once.
 _VERSION_READERS = {kind: partial(SourceVersion.read, kind) for kind in SOURCES}
 _VALUE_READERS = {kind: partial(read_values, kind) for kind in SOURCES}
-
-
-_MAX_SILENT_OWNERS = 5
 
 
 def with_dependencies(
@@ -60,7 +45,7 @@ def with_dependencies(
     evidence = replace(
         evidence,
         safeguards=safeguards,
-        bound_services=_bound_services(reads, pods),
+        bound_services=read_bound_services(reads, pods),
         members_services=_members_services(reads, observed),
         update_strategies=strategies,
         config_versions=_config_versions(reads, [*configured, *successors(configured, strategies)]),
@@ -119,44 +104,6 @@ def _spec_only(raw: Object) -> Object:
     return {"spec": mapping(raw, "spec")}
 
 
-def _bound_services(reads: Reads, pods: Iterable[RingPod]) -> dict[Name, BindTarget | None]:
-    targets = {(bind.namespace, bind.service) for pod in pods for bind in pod.service_binds}
-    found = reads.find(SERVICE, targets, _with_selector)
-    selectors = {name: each[1] for name, each in found.items() if each and each[0].cluster_ip}
-    slices = reads.by_namespace(ENDPOINT_SLICE, {name[0] for name in selectors}, _endpoints, labels=_SERVICE_NAME)
-    states = {
-        ((namespace, name), is_ready)
-        for namespace, each in slices.items()
-        for name, ready in each
-        for is_ready in ready
-    }
-    empty = {name for name in selectors if name[0] in slices and (name, True) not in states}
-    idle = _idle_pod_labels(reads, {namespace for namespace, _ in empty})
-
-    def is_idle(name: Name, templates: Sequence[Mapping[str, str]]) -> bool:
-        return bool(selectors[name]) and any(selectors[name].items() <= labels.items() for labels in templates)
-
-    def target(name: Name, service: BoundService | None) -> BindTarget:
-        if name not in empty:
-            return BindTarget(service)
-        return BindTarget(service, True, is_idle(name, idle.get(name[0], ())), (name, False) in states)
-
-    return {name: target(name, each and each[0]) for name, each in found.items()}
-
-
-def _with_selector(raw: Object) -> tuple[BoundService, Mapping[str, str]]:
-    return bound_service(raw), mapping(mapping(raw, "spec"), "selector")
-
-
-def _endpoints(endpoint_slice: Object) -> tuple[str, set[bool]]:
-    """Return the name of a slice's Service, and whether each of its endpoints gets traffic."""
-    # Pods that lack the named target ports are listed in a slice without ports, and get no traffic.
-    # An endpoint without the condition counts as ready (Kubernetes API reference, EndpointConditions).
-    conditions = (mapping(endpoint, "conditions") for endpoint in sequence(endpoint_slice, "endpoints"))
-    ready = {bool(endpoint_slice.get("ports")) and each.get("ready") is not False for each in conditions}
-    return string(mapping(endpoint_slice["metadata"], "labels"), _SERVICE_NAME), ready
-
-
 def _usable_nodes(reads: Reads) -> frozenset[str]:
     """Return some of the nodes that accept any pod. One page has enough of them to spread a group."""
     page, _ = next(reads.client.list("/api/v1/nodes", fields="spec.unschedulable=false", limit=_MAX_NODES))
@@ -165,96 +112,3 @@ def _usable_nodes(reads: Reads) -> frozenset[str]:
         for node in page
         if all(taint.get("effect") == "PreferNoSchedule" for taint in sequence(mapping(node, "spec"), "taints"))
     )
-
-
-def _idle_pod_labels(reads: Reads, namespaces: Collection[str]) -> dict[str, list[Mapping[str, str]]]:
-    """Return the labels of the pod template of each idle workload, by namespace."""
-    targets: dict[Resource, list[Name]] = defaultdict(list)
-    for namespace, found in reads.by_namespace(AUTOSCALER, namespaces, _target_at_zero).items():
-        for resource, name in filter(None, found):
-            targets[resource].append((namespace, name))
-    idle = defaultdict(list)
-    for resource, names in targets.items():
-        for (namespace, _), labels in reads.find(resource, names, _labels_if_idle).items():
-            if labels:
-                idle[namespace].append(labels)
-    return idle
-
-
-def _target_at_zero(autoscaler: Object) -> tuple[Resource, str] | None:
-    """Return the workload of an autoscaler that can scale it from zero."""
-    # KEDA gives its autoscaler a minimum of 1, and starts the first pod itself (kedacore/keda, `scaleFromZeroOrIdle`).
-    owners, spec = objects(mapping(autoscaler, "metadata"), "ownerReferences"), mapping(autoscaler, "spec")
-    can_start = any(owner.get("kind") == "ScaledObject" for owner in owners) or spec.get("minReplicas") == 0
-    target = mapping(spec, "scaleTargetRef")
-    resource = BY_KIND.get((string(target, "apiVersion").partition("/")[0], string(target, "kind")))
-    return (resource, string(target, "name")) if resource and can_start else None
-
-
-def _labels_if_idle(workload: Object) -> Mapping[str, str]:
-    spec = mapping(workload, "spec")
-    return mapping(mapping(mapping(spec, "template"), "metadata"), "labels") if spec.get("replicas") == 0 else {}
-
-
-class UnreadyPods:
-    """Examines pods with a limited number of requests."""
-
-    def __init__(self, reads: Reads) -> None:
-        self._reads, self._logs = reads, PodLogs(reads)
-
-    def examine(
-        self, pods: Collection[ObservedPod], now: float, flagged: FlaggedPods, quoted: Sequence[RingPod]
-    ) -> Evidence:
-        """Return the evidence. `now` is the API server's time. `quoted` has one pod of each outage."""
-        reasons, logs, outputs = self._logs.examine(pods, now, flagged, {pod.uid for pod in quoted})
-        unready = [
-            (pod, container, guards)
-            for pod, container, guards in pods
-            if container and (pod.uid in reasons or (container.mounts and now - pod.created > BLOCKED_GRACE_SECONDS))
-        ]
-        running = [pod for pod in quoted if pod.running_since and not pod.node_lost]
-        with_claims = [pod for pod, container, _ in unready if container.statements.claims]
-        events = read_events(self._reads, [*running, *(pod for pod, _, _ in unready)], with_claims)
-        reasons |= self._missing_mounts(((pod, container.mounts) for pod, container, _ in unready), events)
-        for pod, container, guards in unready:
-            may_lack = guards and pod.uid in reasons and may_lack_shell(reasons[pod.uid], container, guards)
-            if may_lack and any(map(shows_missing_shell, events.messages(pod, "Unhealthy"))):
-                reasons[pod.uid] = NO_SHELL
-        quotes = {pod.uid: events.quotes(pod, container.statements) for pod, container, _ in unready}
-        # The kubelet warns of nothing while a step hangs.
-        silent = {
-            pod.owner: (pod, container.statements)
-            for pod, container, _ in sorted(unready, key=lambda entry: entry[0].name, reverse=True)
-            if pod.node and not quotes[pod.uid] and container.stage(now) is Stage.NOT_STARTED
-        }
-        steps = {owner: last_steps(self._reads, *first) for owner, first in islice(silent.items(), _MAX_SILENT_OWNERS)}
-        quotes |= {pod.uid: steps[pod.owner] for pod, _, _ in unready if pod.owner in steps and not quotes[pod.uid]}
-        return Evidence(
-            reasons,
-            logs,
-            now=now,
-            quotes=quotes,
-            outputs=outputs,
-            probe_failures={pod.uid: texts[-1] for pod in running if (texts := events.messages(pod, "Unhealthy"))},
-        )
-
-    def _missing_mounts(
-        self, pods: Iterable[tuple[RingPod, tuple[Mount, ...]]], events: PodEvents
-    ) -> dict[str, UnreadyReason]:
-        """Return which Secret or ConfigMap keeps each pod from starting. Pods with the same mounts share the result."""
-        waiting: dict[tuple[str, tuple[Mount, ...]], list[RingPod]] = defaultdict(list)
-        for pod, mounts in pods:
-            if mounts:
-                waiting[pod.namespace, mounts].append(pod)
-        needed = {(namespace, mount) for namespace, mounts in waiting for mount in mounts}
-        exists: dict[str, dict[Mount, bool]] = defaultdict(dict)
-        for kind, resource in SOURCES.items():
-            names = ((namespace, mount.name) for namespace, mount in needed if mount.kind == kind)
-            for (namespace, name), is_present in self._reads.exist(resource, names).items():
-                exists[namespace][Mount(kind, name)] = is_present
-        reasons: dict[str, UnreadyReason] = {}
-        for (namespace, mounts), alike in waiting.items():
-            messages = (message for pod in alike for message in events.messages(pod, "FailedMount"))
-            if reason := reason_from_mounts(mounts, exists[namespace].get, messages):
-                reasons |= {pod.uid: reason for pod in alike}
-        return reasons

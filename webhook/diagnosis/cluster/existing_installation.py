@@ -17,7 +17,7 @@ from webhook.common.manifests.installation import POLICY_CONFIG_MAP
 from webhook.common.objects.raw import annotations_of, mapping, sequence, string
 from webhook.common.runtime.errors import CommandError
 from webhook.common.runtime.terminal import note
-from webhook.diagnosis.cluster.connection import describe_connection_error
+from webhook.diagnosis.cluster.api_errors import describe_connection_error
 from webhook.diagnosis.explain.entries import KINDS, LABEL
 from webhook.diagnosis.explain.installed import DEPLOYMENTS, pod_spec
 from webhook.diagnosis.queries import list_objects

@@ -14,7 +14,7 @@ from webhook.common.runtime.build import commit, version_text
 from webhook.common.runtime.errors import CommandError
 from webhook.diagnosis.check.dry_run import NOT_RUN, DryRunOutcome, DryRunResult
 from webhook.diagnosis.check.snapshot import ClusterSnapshot
-from webhook.diagnosis.cluster.connection import api_errors
+from webhook.diagnosis.cluster.api_errors import api_errors
 from webhook.diagnosis.explain.entries import LABEL, WebhookEntry
 from webhook.diagnosis.explain.explanation import Explanation, Result
 from webhook.diagnosis.explain.installation_context import DEFAULT_INSTALLATION, InstallationContext

@@ -8,7 +8,8 @@ from contextlib import contextmanager
 from webhook.common.kube.client import Client
 from webhook.common.kube.informer import Informer
 from webhook.common.runtime.errors import CommandError
-from webhook.diagnosis.cluster.connection import SILENT_LOG, WatchErrors, api_errors
+from webhook.diagnosis.cluster.api_errors import api_errors
+from webhook.diagnosis.cluster.watch_errors import SILENT_LOG, WatchErrors
 from webhook.diagnosis.explain.resources import POD
 from webhook.rings.core.pod_parser import ring_pod
 from webhook.rings.core.pods import SELECTOR, RingPod

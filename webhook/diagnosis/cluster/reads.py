@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 
 from webhook.common.kube.client import Client
 from webhook.common.kube.errors import NO_RESPONSE, ApiError, none_on_status
-from webhook.diagnosis.cluster.connection import describe_connection_error
+from webhook.diagnosis.cluster.api_errors import describe_connection_error
 from webhook.diagnosis.explain.resources import Resource
 from webhook.diagnosis.queries import FailureLimit, list_objects
 from webhook.diagnosis.unchecked import Unchecked

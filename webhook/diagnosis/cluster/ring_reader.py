@@ -1,43 +1,36 @@
-"""Read the pods and Services of rings, and build the report for `status`, `ring`, `doctor` and the dashboard."""
+"""Build the report on rings from a cluster, for `status`, `ring`, `doctor`, and the dashboard."""
 
-from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import islice
 from pathlib import Path
-from typing import Any
 
 from webhook.admission.protection import read_injected
 from webhook.common.findings.model import Finding
-from webhook.common.findings.ring_codes import RingCode
 from webhook.common.kube.client import Client
 from webhook.common.kube.errors import none_on_status
-from webhook.common.kube.paths import path_to
-from webhook.common.names.installation import DEFAULT_LEASE, DEFAULT_NAMESPACE
 from webhook.common.names.rings import Ring
-from webhook.common.objects.owners import Workload
-from webhook.common.objects.raw import mapping, string
 from webhook.common.runtime.errors import CommandError
-from webhook.controller.detection.slipped_through import requests_injection, suspect
-from webhook.diagnosis.access import InstalledRole, Lockout, find_lockouts, missing_accounts
-from webhook.diagnosis.check.dry_run import DryRunOutcome, create_test_pod
-from webhook.diagnosis.check.snapshot import ClusterSnapshot
-from webhook.diagnosis.cluster.connection import api_errors, connect
-from webhook.diagnosis.cluster.evidence import UnreadyPods, with_dependencies
-from webhook.diagnosis.cluster.next_pods import injection_off_findings, moved_group_findings
+from webhook.diagnosis.cluster.api_errors import api_errors
+from webhook.diagnosis.cluster.connection import connect
+from webhook.diagnosis.cluster.evidence import with_dependencies
+from webhook.diagnosis.cluster.injection_off import injection_off_findings
+from webhook.diagnosis.cluster.leases import read_leases
+from webhook.diagnosis.cluster.moved_groups import moved_group_findings
 from webhook.diagnosis.cluster.pod_events import with_listening_ports
 from webhook.diagnosis.cluster.pod_logs import MAX_LOGS, ObservedPod
+from webhook.diagnosis.cluster.reach import InstallationReach
 from webhook.diagnosis.cluster.reads import Object, Reads
 from webhook.diagnosis.cluster.refusals import read_refusals
-from webhook.diagnosis.explain import entries, installed
+from webhook.diagnosis.cluster.unready_pods import UnreadyPods
 from webhook.diagnosis.explain.resources import NETWORK_POLICY, SECRET, SERVICE, WITH_ROLLOUTS, Resource
-from webhook.diagnosis.queries import collection_path, labeled_namespaces, list_objects, read_namespace, server_time
+from webhook.diagnosis.queries import collection_path, list_objects, read_namespace, server_time
 from webhook.diagnosis.status import client_services, network_policies, redaction
 from webhook.diagnosis.status.examine import build_report, managed_keys, rings_with_unknown_peers
 from webhook.diagnosis.status.failed_creates import failed_create_findings
-from webhook.diagnosis.status.lease import ControllerLease, read_lease
+from webhook.diagnosis.status.lockouts import with_lockouts
 from webhook.diagnosis.status.next_steps import with_names
 from webhook.diagnosis.status.outages import visible_outages
 from webhook.diagnosis.status.refusals import refused_secrets
@@ -46,24 +39,15 @@ from webhook.diagnosis.status.reported import flagged_pods
 from webhook.diagnosis.status.safeguards import read_safeguards
 from webhook.diagnosis.status.services import Evidence
 from webhook.diagnosis.status.startup import unready_container
-from webhook.diagnosis.status.unwatched import unwatched_findings, with_lockouts
 from webhook.diagnosis.status.update_strategy import has_strategy
 from webhook.diagnosis.status.workloads import WorkloadObject, with_workloads
-from webhook.diagnosis.unchecked import CONTROLLER, PERMISSIONS, SETTINGS, Unchecked
-from webhook.inject.annotations.context import InjectionContext
+from webhook.diagnosis.unchecked import Unchecked
 from webhook.inject.membership import RING_LABEL
-from webhook.inject.namespaces import Namespace
 from webhook.rings.core.pod_parser import reduce_pod
 from webhook.rings.core.pods import SELECTOR, RingPod, full_name
 
 SELECTORS = (SELECTOR, f"{RING_LABEL},!{SELECTOR}")
 """Select injected pods, and other pods with the ring label. Two are needed because selectors have no "or"."""
-
-
-_MAX_INSTALLATIONS = 3
-
-_REVIEW_SECONDS = 60.0
-"""Access reviews and test pods appear in the audit log, so a running command repeats them only this often."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -144,7 +128,7 @@ class RingReader:
         strategies = {each.workload: each.strategy for each in workloads if has_strategy(each.workload)}
         evidence = with_dependencies(evidence, self.reads, objects.pods, self.scope.namespace, strategies)
         needs_controller = any(pod.ring and pod.injected and not pod.terminating_or_finished for pod in pods)
-        return replace(evidence, leases=_read_leases(self.reads) if needs_controller else ())
+        return replace(evidence, leases=read_leases(self.reads) if needs_controller else ())
 
     def _next_pod_findings(self, pods: list[RingPod], report: RingReport) -> list[Finding]:
         """Report changes of a namespace or the policy. A ring's Service outlasts the last pod that was injected."""
@@ -224,104 +208,3 @@ def observe_pod(raw: Object) -> ObservedPod:
     if injected is None:
         return ObservedPod(pod, None, None)
     return ObservedPod(pod, unready_container(raw, pod, injected.record.container), read_safeguards(raw, injected, pod))
-
-
-def _read_leases(reads: Reads) -> tuple[ControllerLease, ...]:
-    """Return the Lease of each installation, or nothing if one of them is unknown."""
-    leases = reads.get(CONTROLLER, "leases", partial(_find_leases, reads.client))
-    if leases == ():
-        reads.note(Unchecked(CONTROLLER, "its Lease was not found"))
-    return leases or ()
-
-
-def _find_leases(client: Client) -> tuple[ControllerLease, ...]:
-    """Read the Leases that the controllers' Deployments name. Without one that the user may list, try the default."""
-    listed = list_objects(client, installed.DEPLOYMENTS, installed.CONTROLLER_SELECTOR)
-    deployments = none_on_status(lambda: list(islice(listed, _MAX_INSTALLATIONS + 1)), 403) or []
-
-    def read() -> tuple[ControllerLease, ...]:
-        if deployments:
-            return tuple(_lease_of(client, deployment) for deployment in deployments)
-        return (read_lease(client.get(_path(DEFAULT_NAMESPACE, DEFAULT_LEASE))),)
-
-    return () if len(deployments) > _MAX_INSTALLATIONS else none_on_status(read, 404) or ()
-
-
-def _lease_of(client: Client, deployment: Mapping[str, Any]) -> ControllerLease:
-    """Read the Lease of a controller's Deployment. Raises ApiError."""
-    metadata = mapping(deployment, "metadata")
-    namespace = installed.read_setting(deployment, "namespace", string(metadata, "namespace"))
-    name = installed.read_setting(deployment, "lease", DEFAULT_LEASE)
-    watched, path = installed.watched_namespaces(deployment), _path(namespace, name)
-    if mapping(deployment, "status").get("readyReplicas"):
-        return replace(read_lease(client.get(path)), watched=watched)
-    # There is no standby that waits for the Lease to expire. If there is no Lease either, no controller has ever run.
-    raw = none_on_status(lambda: client.get(path), 404) or {"metadata": metadata}
-    return ControllerLease(namespace, name, read_lease(raw).renewed_at, watched=watched)
-
-
-def _path(namespace: str, name: str) -> str:
-    return path_to("/apis/coordination.k8s.io/v1/namespaces", namespace, "leases", name)
-
-
-class InstallationReach:
-    """Reads as much as the user may about the namespaces of a scope."""
-
-    def __init__(self, reads: Reads, scope: Scope) -> None:
-        self._reads, self._client, self._scope = reads, reads.client, scope
-
-    def lockouts(self, pods: Sequence[RingPod]) -> list[Lockout] | None:
-        """Return what the roles cannot do for these pods, or None if that is unknown."""
-        namespaces = {self._scope.namespace, *(pod.namespace for pod in pods)}
-        namespaces |= {pod.ring.namespace for pod in pods if pod.ring}
-        namespaces |= {bind.namespace for pod in pods for bind in pod.service_binds}
-
-        def get[T](subject: str, read: Callable[..., T], *arguments: Any) -> T | None:
-            return self._reads.get(subject, read, partial(read, self._client, *arguments), _REVIEW_SECONDS)
-
-        if (roles := get(PERMISSIONS, _installed_roles)) is None:
-            return None
-        accounts, lockouts = (
-            get("serviceaccounts", missing_accounts, roles),
-            get(PERMISSIONS, find_lockouts, roles, namespaces),
-        )
-        return None if lockouts is None else [*(accounts or ()), *lockouts]
-
-    def unwatched(self, pods: Iterable[RingPod]) -> Iterator[Finding]:
-        """Report what watchNamespaces leaves out. For a user who may not read that list, a test pod shows it."""
-        watched = self._reads.get(SETTINGS, "watched", self._read_watched)
-        if watched:
-            labeled = self._reads.get("namespaces", "labeled", partial(labeled_namespaces, self._client)) or []
-            shared = () if self._scope.namespace else self._scope.shared_rings or ()
-            yield from unwatched_findings(watched, pods, filter(self._scope.includes, labeled), shared)
-        elif watched is None and self._scope.namespace:
-            found = self._uninjected(self._scope.namespace)
-            yield from self._reads.get("pods that are not injected", "", lambda: list(found), _REVIEW_SECONDS) or ()
-
-    def _read_watched(self) -> frozenset[str] | None:
-        kind = "MutatingWebhookConfiguration"
-        listed = list_objects(self._client, entries.KINDS[kind], entries.LABEL)
-        return entries.watched_namespaces(entries.webhook_entries(raw | {"kind": kind} for raw in listed))
-
-    def _uninjected(self, namespace: str) -> Iterator[Finding]:
-        waiting = self._pods_without_injection(namespace)
-        if waiting and create_test_pod(self._client, namespace).outcome is DryRunOutcome.UNCHANGED:
-            for workload, names in sorted(waiting.items()):
-                message = "its pods are not injected, and neither is a test pod"
-                yield Finding(RingCode.NOT_INJECTED_HERE, message, tuple(names), str(workload), namespace)
-
-    def _pods_without_injection(self, namespace: str) -> dict[Workload, list[str]]:
-        """Return the live pods that ask to be injected, and are not."""
-        raw = none_on_status(lambda: read_namespace(self._client, namespace), 403)
-        context = InjectionContext(namespace, namespace_labels=Namespace.from_object(raw).labels if raw else None)
-        path, unfinished = collection_path("/api/v1", "pods", namespace), "status.phase!=Succeeded,status.phase!=Failed"
-        found = defaultdict(list)
-        for pod in list_objects(self._client, path, f"!{SELECTOR}", fields=unfinished, metadata_only=True):
-            metadata = pod["metadata"]
-            if suspect(pod) and requests_injection({"metadata": metadata}, context):
-                found[Workload.of_pod(metadata)].append(f"{namespace}/{metadata['name']}")
-        return found
-
-
-def _installed_roles(client: Client) -> list[InstalledRole]:
-    return ClusterSnapshot(client).roles

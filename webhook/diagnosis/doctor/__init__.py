@@ -1,5 +1,5 @@
 """Find the pods and workloads of a cluster that need attention.
 
-`codes` declares the findings, `examine` looks for them one object at a time, and `report` holds the result. The objects
-are listed by webhook/diagnosis/cluster/doctor.py.
+`examine` looks for findings one object at a time, `policy_preview` tries a policy on each, and `report` holds the
+result. The objects are listed by webhook/diagnosis/cluster/doctor.py.
 """

@@ -1,12 +1,11 @@
-"""Examine the objects of a cluster one at a time, and keep only the findings in memory."""
+"""Examine the objects of a cluster one at a time, so that only the findings stay in memory."""
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from itertools import chain
 from typing import Any
 
-from webhook.admission.policy.follow import check_follow
 from webhook.admission.policy.policy import Policy
 from webhook.common.findings.doctor_codes import FIXED_BY_RESTART, DoctorCode
 from webhook.common.findings.model import Finding, Severity
@@ -20,6 +19,7 @@ from webhook.common.text import closest_match, join_names, quote_value
 from webhook.controller.detection.slipped_through import has_slipped_through, is_live, requests_injection
 from webhook.diagnosis import old_pods
 from webhook.diagnosis.check.dry_run import DryRunResult
+from webhook.diagnosis.doctor.policy_preview import PolicyPreview
 from webhook.diagnosis.explain.entries import WebhookEntry
 from webhook.diagnosis.explain.explanation import (
     Explanation,
@@ -38,8 +38,6 @@ from webhook.diagnosis.status.replication import replication_risk
 from webhook.inject import record
 from webhook.inject.annotations.context import InjectionContext
 from webhook.inject.annotations.options import BY_NAME
-from webhook.inject.annotations.problems import Problem
-from webhook.inject.decide import has_habitat_annotations
 from webhook.inject.namespaces import Namespace
 from webhook.inject.record import InjectionRecord
 from webhook.inject.unread_labels import settings_in_labels
@@ -81,7 +79,7 @@ class Examiner:
         installed = installation.policy
         if candidate is None and installed and not all(rule.enforced for rule in installed.document.rules):
             candidate = installed
-        self._preview = _PolicyPreview(candidate, self._entries, installation, namespaces) if candidate else None
+        self._preview = PolicyPreview(candidate, self._entries, installation, namespaces) if candidate else None
 
         self.uncompared_pods = 0
         """The number of injected pods that could not be compared with a new injection."""
@@ -294,39 +292,3 @@ def _revision_of_new_pods(workload: Object) -> str:
     """Return the revision from which a StatefulSet creates all its pods, or "" if older ones can return."""
     strategy = mapping(mapping(mapping(workload, "spec"), "updateStrategy"), "rollingUpdate")
     return "" if strategy.get("partition") else string(mapping(workload, "status"), "updateRevision")
-
-
-class _PolicyPreview:
-    """Compares what the installed policy refuses with what an enforced `candidate` would refuse."""
-
-    def __init__(
-        self,
-        candidate: Policy,
-        entries: Sequence[WebhookEntry],
-        installation: InstallationContext,
-        namespaces: Mapping[str, Namespace],
-    ) -> None:
-        self._entries, self._namespaces = entries, namespaces
-        self._today, self._enforced = installation, replace(installation, policy=candidate.with_rules_enforced())
-
-    def new_problems(self, subject: Subject) -> list[Problem]:
-        """Return the problems that a workload or a pod would get, and does not have today."""
-        namespace = self._namespaces.get(subject.namespace)
-        problems = list(_find_problems(subject, self._entries, self._enforced, namespace))
-        known = set(_find_problems(subject, self._entries, self._today, namespace)) if problems else set()
-        return [problem for problem in problems if problem not in known]
-
-
-def _find_problems(
-    subject: Subject, entries: Sequence[WebhookEntry], installation: InstallationContext, namespace: Namespace | None
-) -> Iterator[Problem]:
-    """Yield the reasons why the webhook would refuse a workload or a pod."""
-    context = installation.webhook_context(subject.namespace, namespace, subject.template)
-    if not requests_injection(subject.template, context):
-        return
-    explanation = explain(subject, entries, installation, namespace)
-    is_sent = any(verdict.match is not Match.NOT_SENT for verdict in explanation.verdicts)
-    # The API server sends pods that a rule opts in only after the Helm value policy.optIn is set for that rule.
-    if is_sent or not has_habitat_annotations(subject.template):
-        yield from explanation.outcome.problems
-        yield from check_follow(subject.object, context).problems

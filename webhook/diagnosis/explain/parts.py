@@ -6,7 +6,7 @@ from typing import Any
 from webhook.common.names.keys import LAUNCH_SCRIPT, PEERS
 from webhook.common.objects.raw import annotations_of, containers_of, mapping, sequence
 from webhook.common.text import list_names, truncate
-from webhook.inject import known_scripts, lifecycle, probes, record
+from webhook.inject import gateway_requests, known_scripts, lifecycle, record
 from webhook.inject.launch_script import SCRIPT_VOLUME
 from webhook.inject.patch import Pod
 from webhook.inject.uninject import uninject
@@ -81,7 +81,7 @@ def _describe_probe(name: str, probe: Mapping[str, Any], injection: record.Injec
     facts = known_scripts.of_startup_probe(probe, injection)
     if not facts.checks_process:
         command = probe["exec"]["command"][-1]
-        return f"{name}: exec {probes.request_in(command) or command}{period}"
+        return f"{name}: exec {gateway_requests.request_in(command) or command}{period}"
     listens = f" and listens on {list_names([str(port) for port in facts.ports])}" if facts.ports else ""
     return f"{name}: a shell script checks that the service runs{listens}{period}"
 

@@ -8,6 +8,7 @@ Why a pod is not ready is worked out beforehand, from its container status (`sta
 log (`causes`, `service_log`). `failures` turns that evidence into findings, which also quote Kubernetes (`quotes`).
 `services` reports risks that a manifest leaves open (`safeguards`, `replication`). `reported` reads what the controller
 has published on the ring's Service, and `failover` estimates the time without a leader after a node has died. `outages`
-reports the result: a group that cannot serve its clients. `client_services` and `service_targets` check what the users'
-Services lead to, and `gateways` finds gateways that others can read.
+reports the result: a group that cannot serve its clients. `client_services`, `leader_services`, and `service_targets`
+check what the users' Services lead to, and `gateways` finds gateways that others can read. `freshness` reports a
+controller that does not work, by its Lease or by `undone_work`.
 """

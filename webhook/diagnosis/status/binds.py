@@ -16,8 +16,8 @@ from webhook.diagnosis.status.report import RingStatus
 from webhook.inject.annotations.binds import ServiceBind
 from webhook.inject.lifecycle import DEFAULT_GRACE_SECONDS
 from webhook.rings.binds.bound_services import BoundService
-from webhook.rings.binds.first import versions
 from webhook.rings.binds.offers import find_fault
+from webhook.rings.binds.serving import versions
 from webhook.rings.core.pods import RingPod, full_name
 from webhook.rings.reporting.health import pod_names
 from webhook.rings.reporting.health_findings import bind_findings, describe_bind_problem

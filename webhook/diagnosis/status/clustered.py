@@ -6,7 +6,7 @@ from typing import Any
 
 from webhook.common.findings.ring_codes import RingCode
 from webhook.common.objects.raw import mapping
-from webhook.common.plans.catalog import MEMBERS_VARIABLE
+from webhook.common.plans.members import MEMBERS_VARIABLE
 from webhook.common.text import pluralize
 from webhook.diagnosis.status.safeguards import Safeguards
 from webhook.rings.core.pods import RingPod

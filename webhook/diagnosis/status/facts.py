@@ -11,8 +11,9 @@ from webhook.common.names.rings import Ring
 from webhook.common.objects.owners import Workload
 from webhook.common.text import join_names
 from webhook.diagnosis.status.causes import missing_reference
-from webhook.diagnosis.status.client_services import ClientService, client_services, leaderless_services
+from webhook.diagnosis.status.client_services import ClientService, client_services
 from webhook.diagnosis.status.graph import build_graph
+from webhook.diagnosis.status.leader_services import leaderless_services
 from webhook.diagnosis.status.outages import describe_outage, visible_outages
 from webhook.diagnosis.status.report import KeyStatus, Presence, Scope, ServiceStatus
 from webhook.diagnosis.status.reported import CurrentPods, read_health, read_records, read_service_state

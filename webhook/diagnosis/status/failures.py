@@ -10,7 +10,7 @@ from webhook.common.findings.pod_causes import Cause
 from webhook.common.findings.ring_codes import RingCode
 from webhook.common.objects.owners import Workload
 from webhook.common.text import join_names
-from webhook.diagnosis.status import image
+from webhook.diagnosis.status import architecture
 from webhook.diagnosis.status.causes import UnreadyReason
 from webhook.diagnosis.status.next_steps import undo_advice
 from webhook.diagnosis.status.service_log import Crash, ServiceLog
@@ -93,8 +93,8 @@ class FailureExaminer:
             return replace(finding, advice=self._advice(pods), log=self._log_excerpt(pods))
         output = self._evidence.outputs.get(first.uid, ())
         finding = replace(finding, container_log=_excerpt(first, output))
-        if image.shows_wrong_architecture(output, quotes.lines if quotes else ()):
-            return replace(finding, advice=image.ADVICE)
+        if architecture.shows_wrong_architecture(output, quotes.lines if quotes else ()):
+            return replace(finding, advice=architecture.ARCHITECTURE_ADVICE)
         if reason.cause is Cause.STARTUP_PROBE and not reason.advice:
             return replace(finding, advice=f"{reason.cause.advice} {self._undo(pods)}")
         if reason.cause is Cause.NOT_READY and (health_check := self._health_excerpt(pods)):

@@ -1,11 +1,9 @@
 """Explain the problems that come from a pod's image, into which the webhook cannot look."""
 
-import re
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from webhook.common.findings.links import DOCS_URL
 from webhook.common.findings.pod_causes import Cause
 from webhook.common.names.keys import SERVICE_USER
 from webhook.common.objects.raw import mapping, sequence, string
@@ -24,19 +22,6 @@ _NO_SHELL = (
 )
 
 Fields = Mapping[str, Any]
-
-
-LINK = f"{DOCS_URL}/install.md#nodes-of-several-architectures"
-ADVICE = (
-    "The image is built for another architecture than the pod's node has, or it starts a script without a #! line. "
-    f"For an amd64 image on another node, add nodeSelector: {{kubernetes.io/arch: amd64}} to the pod template, which "
-    f"replaces all its pods. See {LINK}"
-)
-
-_NOT_EXECUTABLE = re.compile(r"exec .{1,300}: exec format error", re.IGNORECASE)
-"""The only output of a container whose program the container runtime could not start."""
-_NO_IMAGE = "no match for platform in manifest"
-"""What containerd says about a pull."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,9 +86,3 @@ def explain_image(reason: UnreadyReason, advice: ImageAdvice, expected: str, log
         cure = f"set habitat.sh/group: {other.removeprefix(prefix)}"
         return UnreadyReason(Cause.OTHER_GROUP, f"the service runs as {other} instead of {expected}; {cure}")
     return reason
-
-
-def shows_wrong_architecture(output: Sequence[str], messages: Iterable[str]) -> bool:
-    """Return whether a container's output, or a message of the kubelet, suggests that the node cannot run the image."""
-    is_unstarted = len(output) == 1 and _NOT_EXECUTABLE.match(output[0])
-    return bool(is_unstarted) or any(_NO_IMAGE in message for message in messages)

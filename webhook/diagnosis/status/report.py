@@ -15,7 +15,7 @@ from webhook.diagnosis.channels import FollowerStatus
 from webhook.diagnosis.status.graph import PeerGraph
 from webhook.diagnosis.unchecked import Unchecked, failure_findings
 from webhook.rings.core.pods import LEADS, RingPod
-from webhook.rings.leaders.effects.labels import FOLLOWS
+from webhook.rings.leaders.effects.follower_label import FOLLOWS
 from webhook.rings.leaders.record import Record
 from webhook.rings.reporting.health import RingHealth
 

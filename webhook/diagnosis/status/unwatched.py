@@ -1,22 +1,13 @@
-"""Report where the installation does not work: outside of its `watchNamespaces`, and where it lacks a permission."""
+"""Report the namespaces that are needed, but are not in the installation's `watchNamespaces`."""
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Sequence
-from dataclasses import replace
+from collections.abc import Collection, Iterable, Iterator
 
-from webhook.common.findings.model import Finding, Trait
+from webhook.common.findings.model import Finding
 from webhook.common.findings.ring_codes import RingCode
 from webhook.common.names.rings import Ring
 from webhook.common.text import join_names, pluralize
-from webhook.diagnosis.access import Lockout
-from webhook.diagnosis.status.report import RingReport, RingStatus
 from webhook.rings.core.pods import RingPod, full_name
-
-_LOCKED_OUT = "First give the controller its permissions back: see the finding PermissionMissing."
-_UNCHECKED = (
-    "The controller needs its permissions for that, which were not checked. If this lasts, ask the platform team to "
-    "run `habitat-webhook check`."
-)
 
 
 def unwatched_findings(
@@ -46,26 +37,3 @@ def unwatched_findings(
         reasons = [*([f"it has {pluralize(len(names), 'injected pod')}"] if names else []), *uses[namespace]]
         message = f"namespace {namespace} is not in watchNamespaces, although {join_names(reasons)}"
         yield Finding(RingCode.NAMESPACE_NOT_WATCHED, message, tuple(names), subject=f"Namespace/{namespace}")
-
-
-def with_lockouts(report: RingReport, lockouts: Sequence[Lockout] | None) -> RingReport:
-    """Return the report with these lockouts. They are None if they are unknown."""
-    causes = [Finding(RingCode.PERMISSION_MISSING, each.message, advice=each.role.cure) for each in lockouts or ()]
-    return replace(
-        report,
-        rings=tuple(_without_promises(ring, lockouts) for ring in report.rings),
-        workload_findings=(*causes, *report.workload_findings),
-    )
-
-
-def _without_promises(status: RingStatus, lockouts: Sequence[Lockout] | None) -> RingStatus:
-    def advice(finding: Finding) -> str:
-        if Trait.REPAIRED not in finding.kind.traits:
-            return finding.advice
-        if lockouts is None:
-            return f"{finding.advice} {_UNCHECKED}"
-        namespaces = {status.ring.namespace, *(pod.partition("/")[0] for pod in finding.pods)}
-        is_stopped = any(lockout.stops_controller_in(name) for lockout in lockouts for name in namespaces)
-        return _LOCKED_OUT if is_stopped else finding.advice
-
-    return replace(status, findings=tuple(replace(finding, advice=advice(finding)) for finding in status.findings))

@@ -1,9 +1,9 @@
-"""Sum up each workload: its package and releases, its Ready pods, its leader, and its rollout."""
+"""Summarize the state of each workload."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Any, NamedTuple
+from typing import Any
 
 from webhook.common.findings.model import Finding, Severity
 from webhook.common.findings.pod_causes import Cause
@@ -20,9 +20,6 @@ from webhook.inject.annotations.context import InjectionContext
 from webhook.rings.core.pods import full_name
 
 _COUNTS = ("desiredNumberScheduled", "numberReady", "updatedNumberScheduled")
-
-
-_HEADING = ("NAMESPACE", "WORKLOAD", "PACKAGE", "RELEASE", "READY", "RESTARTS", "LEADER", "ROLLOUT")
 
 
 @dataclass(frozen=True, slots=True)
@@ -145,27 +142,3 @@ def _omitted(summary: WorkloadStatus, pods: Sequence[PodStatus], findings: _Find
     elif summary.lacks_ready_pod and not any(each.kind is Cause.NOT_READY for each in findings.about(workload, pods)):
         message = "no pod is Ready" if pods else "it has no injected pod"
         yield Finding(RingCode.NO_READY_POD, message, names, str(workload), workload.namespace)
-
-
-class Cell(NamedTuple):
-    text: str
-    is_wrong: bool = False
-
-
-def workload_table(report: RingReport) -> list[list[Cell]]:
-    """Return the heading and a row for each workload, or nothing. Only a report on all namespaces names them."""
-    rows = [list(map(Cell, _HEADING)), *map(_row, report.workloads)] if report.workloads else []
-    return [row[1:] for row in rows] if report.scope.namespace else rows
-
-
-def _row(status: WorkloadStatus) -> list[Cell]:
-    return [
-        Cell(status.workload.namespace),
-        Cell(status.workload.argument),
-        Cell(status.package or "-"),
-        Cell(", ".join(status.releases) or "-"),
-        Cell(f"{status.ready}/{status.desired}", status.lacks_ready_pod),
-        Cell("crash loop" if status.is_crashing else str(status.restarts), status.is_crashing),
-        Cell(status.leader or ("none" if status.has_leader_topology else "-")),
-        Cell(status.rollout.value if status.rollout else "-", status.rollout is RolloutState.STUCK),
-    ]

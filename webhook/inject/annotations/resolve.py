@@ -12,7 +12,7 @@ from webhook.common.names.keys import PREFIX, set_by_user
 from webhook.common.names.rings import Ring, is_shared, may_join, rings_shared_with
 from webhook.common.text import quote_value
 from webhook.inject.annotations.compliance import ComplianceChecker, StatedValues
-from webhook.inject.annotations.consistency import check_consistency, needs_for_peers
+from webhook.inject.annotations.consistency import check_consistency
 from webhook.inject.annotations.container import DISCOVERY_BY_FLAG, ContainerSettings
 from webhook.inject.annotations.context import ARGS, BUILT_IN, POD, InjectionContext
 from webhook.inject.annotations.demands import MAYBE_MISSING, NOT_IN_POD
@@ -21,6 +21,7 @@ from webhook.inject.annotations.kinds import SERVICE
 from webhook.inject.annotations.layers import apply_layer
 from webhook.inject.annotations.options import BY_NAME, Options
 from webhook.inject.annotations.overrides import FIELD_BY_FLAG, ContainerOverrides
+from webhook.inject.annotations.peerless import needs_for_peers
 from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.annotations.spec import GATEWAY_TOKEN_VARIABLE, KEY_CACHE, RING_DISCOVERY, Gateway, SupervisorSpec
 from webhook.inject.annotations.variables import is_unresolved

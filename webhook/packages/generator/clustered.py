@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from webhook.common.findings.links import DOCS_URL
 from webhook.common.names.keys import USER_TOML
-from webhook.common.plans.catalog import MEMBERS_VARIABLE, SIZE_VARIABLE, cluster_size
+from webhook.common.plans.members import MEMBERS_VARIABLE, SIZE_VARIABLE, cluster_size
 from webhook.common.plans.model import Variable
 from webhook.common.runtime.errors import CommandError
 from webhook.common.text import escape_controls

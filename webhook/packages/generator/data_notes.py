@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from webhook.common.commands import command
 from webhook.common.findings.links import DOCS_URL, MOVE_TO_VOLUME
-from webhook.common.plans.catalog import MEMBERS_VARIABLE
+from webhook.common.plans.members import MEMBERS_VARIABLE
 from webhook.common.plans.model import UNKNOWN_PLAN
 from webhook.common.text import escape_controls
 from webhook.packages.generator.existing import Existing, StoredWorkload

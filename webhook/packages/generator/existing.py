@@ -8,7 +8,7 @@ from typing import Any, Self
 
 from webhook.common.names.keys import PREFIX, RECOMMENDED, RECOMMENDED_VALUES
 from webhook.common.objects.raw import annotations_of, mapping, sequence, string
-from webhook.common.plans.catalog import MEMBERS_VARIABLE
+from webhook.common.plans.members import MEMBERS_VARIABLE
 from webhook.inject.lifecycle import DEFAULT_GRACE_SECONDS
 from webhook.inject.uninject import uninject
 from webhook.packages.generator.fields import SELECTOR, FieldPath, Fields, split_object

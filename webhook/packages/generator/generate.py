@@ -12,7 +12,8 @@ from webhook.packages.generator.losses import check_manifest
 from webhook.packages.generator.manifest import render_manifest
 from webhook.packages.generator.model import WorkloadOptions
 from webhook.packages.generator.network_policy import limiting_policies
-from webhook.packages.generator.own_edits import keep_object_edits, keep_own_edits
+from webhook.packages.generator.object_edits import keep_object_edits
+from webhook.packages.generator.own_edits import keep_own_edits
 from webhook.packages.images.habitat.description import Description
 
 ReadObjects = Callable[[Sequence[tuple[str, str]]], Mapping[tuple[str, str], StoredObject]]

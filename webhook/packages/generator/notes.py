@@ -1,22 +1,17 @@
-"""List what a generated manifest still needs, the settings without the expected effect, and an older image."""
+"""List the notes that `new` prints about a generated manifest, the most important first."""
 
-import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from webhook.common.commands import command
 from webhook.common.findings.links import DOCS_URL
 from webhook.common.names.keys import USER_TOML
-from webhook.common.objects.image_reference import ImageReference, release_number
 from webhook.common.objects.quantity import parse_quantity
-from webhook.common.objects.raw import string
-from webhook.common.plans.catalog import PLANS
-from webhook.common.text import closest_match, escape_controls, list_names
-from webhook.inject.annotations.binds import EXPORTS_TABLE, ServiceBind, service_binds
+from webhook.common.text import list_names
 from webhook.inject.annotations.options import Options
+from webhook.packages.generator.bind_notes import bind_notes, discovery_notes
 from webhook.packages.generator.clustered import cluster_notes
 from webhook.packages.generator.data_notes import data_notes
-from webhook.packages.generator.existing import Existing, StoredWorkload
+from webhook.packages.generator.existing import Existing
 from webhook.packages.generator.gateway import gateway_notes
 from webhook.packages.generator.generate import Manifest
 from webhook.packages.generator.headless_service import missing_port_notes
@@ -24,38 +19,21 @@ from webhook.packages.generator.losses import public_passwords
 from webhook.packages.generator.maintenance import maintenance_notes
 from webhook.packages.generator.model import (
     WorkloadOptions,
-    bind_placeholders,
-    default_name,
     has_unknown_port_setting,
-    leader_service_name,
 )
 from webhook.packages.generator.network_policy import network_policy_notes
 from webhook.packages.generator.presets import preset_notes
 from webhook.packages.generator.resources import memory_notes, request_notes
+from webhook.packages.generator.setting_notes import setting_notes
 from webhook.packages.generator.setting_paths import (
-    SettingPath,
     config_flag,
-    flatten,
-    parse_settings,
     split_path,
-    toml_key,
 )
 from webhook.packages.generator.settings import has_setting
 from webhook.packages.generator.var_folder import var_notes
 from webhook.packages.generator.volume_owner import owner_notes
 from webhook.packages.images.habitat.description import Description
 from webhook.packages.images.habitat.ports import loopback_peers, loopback_settings
-from webhook.packages.images.habitat.release import release_sort_key
-from webhook.packages.images.habitat.reloading import BindUse
-
-_MAX_UNUSED_NOTES = 20
-
-
-_VERSION = re.compile(r"v?([0-9]{1,9}(?:\.[0-9]{1,9})+)")
-"""The start of a tag such as 13.20-alpine. A single number may be that of a build."""
-
-_BINDS_PAGE = f"{DOCS_URL}/binds.md"
-_MAX_LISTED_BINDS = 10
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,7 +64,7 @@ def all_notes(manifest: Manifest, existing: Existing, preflight: Preflight) -> I
     yield from _notes_about_ports(description, workload, existing)
     yield from request_notes(description, workload, existing)
     yield from memory_notes(description, workload, existing)
-    yield from _setting_notes(description, workload)
+    yield from setting_notes(description, workload)
     yield from _password_setting_notes(description, workload)
     if workload.restricted and description.user == "root" and not workload.is_known_cluster:
         yield f"{description.package} runs its service as root, and may not work with --restricted"
@@ -210,23 +188,6 @@ def _reachability_notes(description: Description, workload: WorkloadOptions) -> 
         )
 
 
-def _setting_notes(description: Description, workload: WorkloadOptions) -> Iterator[str]:
-    """Yield notes on settings that are kept, overridden, or unused. Their values may be secret."""
-    if kept := list_names([toml_key(path) for path in workload.kept_settings]):
-        yield (
-            f"the running workload differs from a new one in {kept}, and stays that way. To change it, edit its "
-            "annotation habitat.sh/config, or give --config a new value"
-        )
-    flags = parse_settings(workload.config_flags)
-    in_file = parse_settings(workload.user_toml)
-    source = workload.config_secret or workload.config_map
-    for origin, settings in (("--config", flags), ("habitat.sh/config-from-env", workload.env_settings)):
-        if overridden := [toml_key(path) for path, value in settings.items() if in_file.get(path, value) != value]:
-            yield f"{origin} has no effect on {list_names(overridden)}, because {USER_TOML} in {source} wins: edit that"
-    yield from _unused_setting_notes(description, workload)
-    yield from _dotted_name_notes(workload)
-
-
 def _durability_notes(workload: WorkloadOptions) -> Iterator[str]:
     """Yield a note if the service lacks its durable format."""
     durable = workload.durable_format
@@ -236,157 +197,3 @@ def _durability_notes(workload: WorkloadOptions) -> Iterator[str]:
         condition = f"unless {USER_TOML} sets" if workload.has_unknown_settings else "without"
         risk = durable.risk(replaces_unhealthy_leader=False)
         yield f"{condition} {durable.path}, {risk}. Convert the data first: {DOCS_URL}/{durable.procedure}"
-
-
-def _unused_setting_notes(description: Description, workload: WorkloadOptions) -> Iterator[str]:
-    if description.used_settings is not None:
-        used, verdict = description.used_settings, "has no effect, because no template reads it"
-    elif workload.database and description.config is not None:
-        used = frozenset([*flatten(description.config), *map(split_path, workload.database.password_settings)])
-        verdict = "may have no effect, because it is not among the package's defaults"
-    else:
-        return
-    used |= {(EXPORTS_TABLE, bind.name) for bind in service_binds(workload.binds)}  # The controller reads them.
-    parents = {path[:length] for path in used for length in range(len(path))}
-    added = {split_path(setting.path) for setting in workload.added_settings}
-    unused = [
-        path
-        for path in workload.own_settings
-        if path not in parents and path not in added and used.isdisjoint(path[:end] for end in range(len(path) + 1))
-    ]
-    for path in unused[:_MAX_UNUSED_NOTES]:
-        spelling = _working_spelling(path, used, workload)
-        advice = f"did you mean {spelling}?" if spelling else "--defaults lists the settings"
-        yield f"the setting {toml_key(path)} {verdict}: {advice}"
-
-
-def _dotted_name_notes(workload: WorkloadOptions) -> Iterator[str]:
-    """Yield a note for each setting of the service whose name has a dot, which TOML takes for a table."""
-    table = workload.setup.free_settings
-    nested = [path for path in workload.own_settings if table and path[0] == table and path[2:]]
-    for path in nested[:_MAX_UNUSED_NOTES]:
-        spelling = toml_key((table, ".".join(path[1:])))
-        yield f"the setting {toml_key(path)} has no effect, because a dot makes a table in TOML: write {spelling}"
-
-
-def _working_spelling(path: SettingPath, used: frozenset[SettingPath], workload: WorkloadOptions) -> str:
-    setup, key = workload.setup, toml_key(path)
-    if key in setup.renamed_settings:
-        return setup.renamed_settings[key]
-    similar = closest_match(key, sorted(map(toml_key, used)))
-    # The tables of the public plan have settings that the service itself does not know.
-    known_tables = {known[0] for known in (*used, *map(split_path, setup.renamed_settings)) if known}
-    if setup.free_settings and (len(path) == 1 or not (similar or path[0] in known_tables)):
-        return toml_key((setup.free_settings, ".".join(path)))
-    return similar
-
-
-def downgrade_warnings(workload: WorkloadOptions, running: StoredWorkload) -> Iterator[str]:
-    image = string(running.container, "image")
-    before, after = ImageReference.parse(image).tag, ImageReference.parse(workload.image).tag
-    if _is_older(after, before):
-        yield (
-            f"the manifest takes {workload.name} back from {before} to the older {after}, which may not read the data "
-            f"of the newer one. To keep the running release, use {command('--image {}', image)} in place of your "
-            "--image and --repository"
-        )
-
-
-def _is_older(tag: str, other: str) -> bool:
-    if release_number(tag) and release_number(other):
-        return release_sort_key(tag) < release_sort_key(other)
-    ours, theirs = _version(tag), _version(other)
-    return ours[: len(theirs)] < theirs[: len(ours)]  # The tag 2.4 may stand for 2.4.1.
-
-
-def _version(tag: str) -> list[int]:
-    match = _VERSION.match(tag)
-    return [int(number) for number in match[1].split(".")] if match else []
-
-
-def bind_notes(description: Description, workload: WorkloadOptions) -> Iterator[str]:
-    """Yield the notes on the services that the workload uses, and on the members of its own group."""
-    if description.binds and not workload.binds:
-        yield f"the pods start only with the services that they use: add --bind {bind_placeholders(description.binds)}"
-    yield from _export_notes(description, workload)
-    yield from _rollout_note(description, workload)
-    if (hook := description.hook_with_own_members) and not workload.plan.cluster:
-        yield (
-            f"{hook} of the package lists svc.members, so all pods restart the service at once whenever one of them is "
-            f"added or replaced: move that list into a file in config, and add a reconfigure hook ({_BINDS_PAGE})"
-        )
-
-
-def discovery_notes(description: Description, workload: WorkloadOptions, running: StoredWorkload) -> Iterator[str]:
-    """Yield a note if the service needs the other members of its group, and a default could take them away."""
-    if workload.cluster:  # Its manifest sets the discovery.
-        return
-    stays_member = workload.leader or not all(map(ServiceBind.parse, workload.binds))
-    if description.template_with_own_members and not stays_member and running.option("discovery") in ("", "services"):
-        yield escape_controls(
-            f"{description.template_with_own_members} of the package lists svc.members, which has only the pod itself "
-            "with discovery services. If the pod or the default of its namespace sets that, set "
-            f"habitat.sh/discovery: managed on the pod template ({DOCS_URL}/rings.md#services)"
-        )
-
-
-def _export_notes(description: Description, workload: WorkloadOptions) -> Iterator[str]:
-    """Yield a note for each bind that needs an export which our hooks for the other service leave empty."""
-    declared = {**(description.binds or {}), **(description.optional_binds or {})}
-    for bind in workload.binds:
-        name, _, target = bind.partition(":")
-        service = ServiceBind.parse(bind)
-        provider = (
-            service.service.removesuffix("-leader").removesuffix("-followers") if service else target.partition(".")[0]
-        )
-        plans = [plan for plan in PLANS if provider in plan.names]
-        for export, section in (entry for plan in plans for entry in plan.leader.missing_exports.items()):
-            if export not in declared.get(name, "").split():
-                continue
-            if service is None:
-                yield (
-                    f"the service starts only if {target} exports {export}, which a leader group from `new` does not "
-                    f"by default: {DOCS_URL}/{section}"
-                )
-            elif (EXPORTS_TABLE, name, export) not in workload.own_settings and not workload.has_unknown_settings:
-                flag = f"--config-from-secret {EXPORTS_TABLE}.{name}.{export}={provider}-passwords/password"
-                condition = f"if {provider} is a leader group, " if service.service == provider else ""
-                yield (
-                    f"the service needs the export {export}, which a single server has, but a leader group from `new` "
-                    f"does not: {condition}add {flag} ({_BINDS_PAGE})"
-                )
-
-
-def _rollout_note(description: Description, workload: WorkloadOptions) -> Iterator[str]:
-    """Yield one note for all binds to service groups whose pods cannot be replaced without harm to this service."""
-    given = {bind.partition(":")[0]: bind for bind in workload.binds}
-    uses = {
-        name: use
-        for name, use in description.fragile_binds.items()
-        if (not ServiceBind.parse(given[name]) if name in given else name in (description.binds or {}))
-    }
-    if not uses:
-        return
-    effects = []
-    if restarting := [name for name, use in uses.items() if use.restarts]:
-        effects.append(f"restarts in all pods at once when a pod behind the bind {list_names(restarting)} is replaced")
-    if stale := [name for name, use in uses.items() if not use.restarts]:
-        effects.append(
-            f"may keep the addresses of replaced pods behind the bind {list_names(stale)}, because its reconfigure "
-            "hook does not seem to reload it"
-        )
-    files = list_names(list(dict.fromkeys(use.path for use in uses.values())))
-    flags = " ".join(_cure(name, given.get(name, ""), use) for name, use in list(uses.items())[:_MAX_LISTED_BINDS])
-    # In a leader group, `first` is the leader, and the Service of all members would send writes to followers.
-    may_need_leader = any("first" in use.fields and "leader" not in use.fields for use in uses.values())
-    advice = ", with -leader after the name of a Service whose group has a leader" if may_need_leader else ""
-    yield escape_controls(
-        f"the service {', and '.join(effects)} (see {files}). Bind to a Kubernetes Service instead: {flags}{advice} "
-        f"({_BINDS_PAGE})"
-    )
-
-
-def _cure(name: str, bind: str, use: BindUse) -> str:
-    """Return the flag that binds to the Service which `new` prints for the provider."""
-    service = default_name(bind.partition(":")[2].partition(".")[0]) or "SERVICE"
-    return f"--bind {ServiceBind(name, leader_service_name(service) if 'leader' in use.fields else service)}"

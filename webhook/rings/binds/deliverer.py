@@ -2,41 +2,29 @@
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from functools import cache
-
-import orjson
 
 from webhook.rings.binds.backends import Backend, find_backend
 from webhook.rings.binds.bound_services import FindService
+from webhook.rings.binds.changes import ChangeWatch
 from webhook.rings.binds.first import GRACE_SECONDS, BoundGroup
-from webhook.rings.binds.forwarding import is_old, plan_copies, providers_by_group
+from webhook.rings.binds.forwarding import is_old, plan_copies
 from webhook.rings.binds.offers import Offer
 from webhook.rings.binds.problems import BindCause, BindProblem
+from webhook.rings.binds.providers import providers_by_group
+from webhook.rings.binds.service_binds import plan_service_bind
 from webhook.rings.binds.views import View, Views
 from webhook.rings.core.pods import RingPod
 from webhook.rings.gossip.reported import Age
-from webhook.rings.gossip.reported_services import Bind
-from webhook.rings.gossip.rumors import ElectionRumor, Health, MemberRumor, Rumor, ServiceRumor
 from webhook.rings.messages import SETTLE_SECONDS, Message, MessageKind
 from webhook.rings.observation.client import SILENCE, ProbeError, RingKey, ring_key
-from webhook.rings.observation.container_state import ROUTINE_CHECK_SECONDS
 from webhook.rings.observation.registry import SupervisorRegistry
 from webhook.rings.observation.supervisors import LiveSupervisor, Observation, members_of
 
 _MAX_REPORTS_PER_ROUND = 8
 _MAX_WATCHED_PODS = 16
 _MIN_DELAY_SECONDS = 0.25
-
-
-_MAX_CHECKS_PER_ROUND = 16
-
-
-PACKAGE = "kubernetes/service/1/19700101000000"
-"""Templates read this as the member's package. The provider's own would change with each release."""
-
-PROVIDER_WAIT_SECONDS = 20.0
-"""A new consumer with all required exports waits this long for a provider that starts, as it may read others, too."""
 
 
 class Deliverer:
@@ -215,102 +203,3 @@ def _when_it_may_list_itself(repair: Message, view: View, *, is_alone: bool) -> 
     if view.own_entry is None and is_alone and pod.peers:
         return replace(repair, grace_period=max(repair.grace_period, 2 * SETTLE_SECONDS))
     return repair
-
-
-# Decide which services are checked for a new configuration, because their exports may have changed with it.
-#
-# No Kubernetes object shows all such changes. A check is one small request, and a quiet group costs one in each
-# interval.
-
-
-@dataclass(slots=True)
-class _Service:
-    """What was last seen of a service, and when it must be checked again."""
-
-    pod: RingPod
-    digest: int
-    checked_at: float
-    due_at: float | None = None
-
-
-@dataclass(slots=True)
-class ChangeWatch:
-    """Checks the members of each group in turn, and all of them when one has changed."""
-
-    _services: dict[str, _Service] = field(default_factory=dict)
-
-    def update(self, groups: Iterable[Sequence[LiveSupervisor]], now: float) -> None:
-        """Schedule the checks of these groups, and forget all other Supervisors."""
-        before, self._services = self._services, {}
-        for members in groups:
-            unchanged = []
-            for member in members:
-                digest = member.service.digest if member.service else 0
-                service = before.get(member.member_id) or _Service(member.pod, digest, now)
-                if member.pod.config.generation != service.pod.config.generation:
-                    service.due_at = now + SETTLE_SECONDS  # The kubelet and the Supervisor need a moment to apply it.
-                unchanged += [service] if digest == service.digest else []
-                service.pod, service.digest = member.pod, digest
-                self._services[member.member_id] = service
-            if len(unchanged) < len(members):
-                for service in unchanged:
-                    service.due_at = service.due_at or now
-            elif now - max(service.checked_at for service in unchanged) >= ROUTINE_CHECK_SECONDS:
-                min(unchanged, key=lambda service: service.checked_at).due_at = now
-
-    def take_due(self, now: float) -> list[RingPod]:
-        """Return the pods to check now."""
-        due = [s for s in self._services.values() if s.due_at and s.due_at <= now][:_MAX_CHECKS_PER_ROUND]
-        for service in due:
-            service.checked_at, service.due_at = now, None
-        return [service.pod for service in due]
-
-    def due_times(self) -> list[float]:
-        return [service.due_at for service in self._services.values() if service.due_at]
-
-
-# Describe a Kubernetes Service to a Supervisor, as a service group whose only member has the Service's address.
-#
-# That member never changes, so a rollout of the provider renders no file again. A rumor cannot be withdrawn, and is
-# replaced only by a complete one. So nothing that happens to the Service or to its pods stops a running consumer.
-
-
-def plan_service_bind(consumer: LiveSupervisor, view: View, bind: Bind, offer: Offer) -> Message | None:
-    """Return the message that a consumer needs for one bind. One that has loaded a saved rumor counts as running."""
-    current, election = view.group(bind.group).own, view.elections.get(bind.group)
-    is_leader = view.lists_itself and election is not None and election.leader == consumer.member_id
-    if current is None:
-        if offer.fault:
-            return None
-        system, exports, incarnation = offer.system, offer.exports, 1
-    else:
-        before = orjson.loads(current.exports or b"{}")
-        system, exports = (current.sys, before) if offer.fault else (offer.system, offer.update(before))
-        if is_leader and (current.sys, before) == (system, exports):
-            return None
-        incarnation = current.incarnation + 1
-    if not exports.keys() >= set(bind.required):
-        return None
-    return Message(
-        MessageKind.SERVICE_BIND,
-        consumer,
-        ServiceRumor(consumer.member_id, bind.group, incarnation, PACKAGE, system, orjson.dumps(exports)),
-        grace_period=PROVIDER_WAIT_SECONDS if current is None and offer.is_starting else 0.0,
-        preceded_by=() if is_leader else _make_leader(consumer, view, bind.group),
-    )
-
-
-def _make_leader(consumer: LiveSupervisor, view: View, group: str) -> tuple[Rumor, ...]:
-    """Return the rumors that make a consumer the leader of its own group, if they precede the Service rumor.
-
-    It must be alive in its own member list, where SIGTERM leaves it as departed (testbed/supervisor.md#saved-state).
-    The term outranks that of an earlier container in the same pod. A member of the group keeps its term, because a
-    higher one can make it panic (testbed/supervisor.md#gossip).
-    """
-    election, term = view.elections.get(group), int(consumer.pod.running_since or 0)
-    if election:
-        term = election.term if view.group(group).own else max(term, election.term + 1)
-    entry = view.own_entry
-    incarnation = entry.incarnation + 1 if entry and not entry.is_alive else 0
-    alive = MemberRumor(consumer.member_id, consumer.pod.address, incarnation, Health.ALIVE)
-    return alive, ElectionRumor(consumer.member_id, group, term)

@@ -6,15 +6,15 @@ pod. Most packages restart when `first` changes, so it moves only if it must, an
 that serves.
 """
 
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
-from itertools import takewhile
 
 import orjson
 
 from webhook.common.objects.owners import Workload
 from webhook.rings.binds.bound_services import FindService
-from webhook.rings.binds.forwarding import Provider
+from webhook.rings.binds.providers import Provider
+from webhook.rings.binds.serving import selected_by_service, versions
 from webhook.rings.binds.views import View
 from webhook.rings.core.pods import RingPod
 from webhook.rings.gossip.rumors import STAND_IN, ServiceRumor, StandInDeparture, endpoint
@@ -23,10 +23,6 @@ from webhook.rings.observation.supervisors import LiveSupervisor
 
 GRACE_SECONDS = 5.0
 """A pod stays `first` for this long while it is not Ready or does not answer, because it may be just starting."""
-
-
-_SUFFIXES = ("-active", "-stable", "")
-"""The examples of Argo Rollouts have these suffixes for `activeService` and `stableService`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,7 +59,7 @@ class BoundGroup:
         )
         self._has_versions = len(versions(pods)) > 1
         available = [pod for pod in pods if pod.ready and self._serves(pod)] if self._has_versions else []
-        self._selected = _selected_by_service(available, {pod.workload for pod in pods}, find_service)
+        self._selected = selected_by_service(available, {pod.workload for pod in pods}, find_service)
         self._successors = self._newest_of_each_version(available, ready)
 
     def plan(self, consumer: LiveSupervisor, view: View, group: str) -> FirstPlan:
@@ -147,30 +143,3 @@ def _stand_in(consumer: LiveSupervisor, first: ServiceRumor, provider: Provider)
     incarnation = first.incarnation + 1 if first.member == STAND_IN else 1
     rumor = replace(original, member=STAND_IN, incarnation=incarnation, package_incarnation=0)
     return Message(MessageKind.FIRST, consumer, StandInDeparture(), provider.supervisor, preceded_by=(rumor,))
-
-
-# Tell the version of a service group that serves from its preview, during a blue/green release.
-#
-# Only Services say which is which, and a preview usually has one, too. So the Service that serves is found by its name.
-# Without one, the version that a consumer already uses counts as the one that serves.
-
-
-def versions(pods: Iterable[RingPod]) -> set[Workload]:
-    """Return the versions that run side by side. The rolling update of one workload has only one, except with Argo."""
-    return {pod.version for pod in pods if not pod.terminating_or_finished and pod.owner.kind != "Pod"}
-
-
-def _selected_by_service(ready: Sequence[RingPod], workloads: Collection[Workload], find: FindService) -> set[str]:
-    """Return the uids of those Ready pods of a group that its Service selects. There are none without a Service."""
-    for name in _service_names(ready[0].service_group, workloads) if ready else ():
-        services = ((pod, find(pod.namespace, name)) for pod in ready)
-        if uids := {pod.uid for pod, service in services if service and service.selects(pod.namespace, pod.selectable)}:
-            return uids
-    return set()
-
-
-def _service_names(service_group: str, workloads: Collection[Workload]) -> Iterator[str]:
-    """Yield the names of a group's Service: what web-blue and web-green have in common, and its package's name."""
-    columns = zip(*(workload.name.split("-") for workload in workloads), strict=False)
-    common = "-".join(words[0] for words in takewhile(lambda words: len(set(words)) == 1, columns))
-    return (name + suffix for name in (common, service_group.partition(".")[0]) for suffix in _SUFFIXES)

@@ -5,13 +5,12 @@ ring gets copies at once. A young ring gets one only if gossip has failed: a rum
 so it is lost for a Supervisor that restarts as the same member before it has saved the rumor.
 """
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import NamedTuple
+from collections.abc import Iterator
 
-from webhook.rings.binds.views import View, Views
-from webhook.rings.gossip.rumors import ServiceRumor
+from webhook.rings.binds.providers import Providers
+from webhook.rings.binds.views import View
 from webhook.rings.messages import SETTLE_SECONDS, Message, service_copy
-from webhook.rings.observation.supervisors import LiveSupervisor, oldest_first
+from webhook.rings.observation.supervisors import LiveSupervisor
 
 _MAX_FORMER_MEMBERS_OF_YOUNG_RING = 16
 _MAX_FORMER_MEMBERS_PER_LIVE_MEMBER = 2
@@ -41,23 +40,3 @@ def plan_copies(recipient: LiveSupervisor, view: View, providers: Providers, *, 
             has_met = recipient.reported and recipient.reported.is_alive(rumor.member)
             if is_missing and (ring_is_old or has_met or not is_own):
                 yield service_copy(recipient, subject, rumor, grace_period)
-
-
-class Provider(NamedTuple):
-    """A live Supervisor, and the rumor with which it announces its service."""
-
-    supervisor: LiveSupervisor
-    rumor: ServiceRumor
-
-
-Providers = Mapping[str, Sequence[Provider]]
-"""The providers of each service group, the newest first."""
-
-
-def providers_by_group(supervisors: Iterable[LiveSupervisor], views: Views) -> Providers:
-    """Return the Supervisors whose rumors are known. The newest are the last that a rollout replaces."""
-    groups: dict[str, list[Provider]] = {}
-    for supervisor in sorted(supervisors, key=oldest_first, reverse=True):
-        if (rumor := views.announcement(supervisor)) and rumor.exports:
-            groups.setdefault(rumor.group, []).append(Provider(supervisor, rumor))
-    return groups

@@ -39,6 +39,7 @@ from webhook.inject.membership import (
     UNHEALTHY_AFTER_LABEL,
 )
 from webhook.inject.ring_wait import MEMBERS_FILE
+from webhook.rings.core.data_volume import data_volume
 from webhook.rings.core.liveness import hang_seconds
 from webhook.rings.core.pods import (
     DELETION_COST,
@@ -53,7 +54,6 @@ from webhook.rings.core.pods import (
     MountedConfig,
     Owner,
     RingPod,
-    data_volume,
 )
 from webhook.rings.core.selectable import selectable
 from webhook.rings.core.service import GOSSIP_PORT, HTTP_PORT

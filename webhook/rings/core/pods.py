@@ -4,49 +4,17 @@ A pod from the API has 5 to 15 KiB, and ten times that as Python objects. A Ring
 """
 
 import math
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from dataclasses import dataclass, field
-from typing import Any
 
 from webhook.common.names.keys import PREFIX
 from webhook.common.names.rings import Ring
 from webhook.common.objects.owners import DEPLOYMENT_HASH, Workload
-from webhook.common.objects.raw import mapping, sequence
-from webhook.common.objects.volumes import data_folder, writable_mounts
 from webhook.inject.annotations.binds import ServiceBind
 from webhook.inject.env import RING_KEY
+from webhook.rings.core.data_volume import DataVolume
 from webhook.rings.core.selectable import Selectable
 from webhook.rings.core.service import HTTP_PORT
-
-_MAX_NAME_LENGTH = 253
-
-
-@dataclass(frozen=True, slots=True)
-class DataVolume:
-    """A volume that outlives the container. It also outlives the pod if it has a claim."""
-
-    claim: str = ""
-    """The name of its PersistentVolumeClaim, or "" for another kind of volume, such as an emptyDir."""
-
-
-def data_volume(pod_spec: Mapping[str, Any], container: Mapping[str, Any], service: str) -> DataVolume | None:
-    """Return the volume with the data, or None if the data is lost with the container.
-
-    A package may be configured to use another folder than Habitat's, so a claim counts wherever it is mounted: waiting
-    for a claim without data can be undone, but ignoring one with data cannot. What users are told is stricter
-    (webhook/inject/pod_data.py).
-    """
-    writable = list(writable_mounts({"spec": pod_spec}, sequence(container, "volumeMounts")))
-    claims = {
-        mount.get("name"): mapping(volume, "persistentVolumeClaim").get("claimName") for mount, volume in writable
-    }
-    folder, mounts = f"{data_folder(service)}/", [mount for mount, _ in writable]
-    at_folder = [mount for mount in mounts if folder.startswith(f"{str(mount.get('mountPath')).rstrip('/')}/")]
-    for mount in (*at_folder, *mounts):
-        if (claim := claims.get(mount.get("name"))) and len(str(claim)) <= _MAX_NAME_LENGTH:
-            return DataVolume(str(claim))
-    return DataVolume() if at_folder else None
-
 
 SELECTOR = PREFIX + "service"
 """The label that every injected pod has."""

@@ -8,6 +8,7 @@ observation and a `state`, of which the `record` is stored, into a decision. Eac
 3. `changes` decides who replaces whom, as far as the `rules` allow.
 4. `effects` says what is sent, and which pods have the labels.
 
-`tracker` runs the machine for each group of a ring, does its I/O, and says when the next round runs.
-`terms` numbers the elections, `timings` has all times, and `switchover` defines the requests of users.
+The machine leaves the first election of a group to `self_election`. A controller without the Lease runs `standby`
+instead. `tracker` runs either for each group of a ring, and does the I/O. `pace` says when the next round runs. `terms`
+numbers the elections, `timings` has all times, and `switchover` defines the requests of users.
 """

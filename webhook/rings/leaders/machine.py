@@ -11,18 +11,17 @@
 Each round derives the phase anew from the record, so a controller that takes over needs nothing else.
 """
 
-from collections.abc import Sequence
 from dataclasses import replace
 
 from webhook.rings.leaders import rules, timings
-from webhook.rings.leaders.changes import appointment, failover, handover, succession, updates
-from webhook.rings.leaders.data import first_record, in_sync, losses, restores
-from webhook.rings.leaders.effects import keep_running, messages, outage_start, phases, roles, suspicion, waiting
+from webhook.rings.leaders.changes import failover, handover, updates
+from webhook.rings.leaders.data import restores
+from webhook.rings.leaders.effects import keep_running, outage_start, phases, roles, suspicion, waiting
 from webhook.rings.leaders.evidence.group import Group
-from webhook.rings.leaders.evidence.member import Member
-from webhook.rings.leaders.record import NO_RECORD, Obstacle, Phase, Record
-from webhook.rings.leaders.state import Decision, GroupState, Leadership, Prerequisite
-from webhook.rings.messages import SETTLE_SECONDS, Message, MessageKind
+from webhook.rings.leaders.record import NO_RECORD, Obstacle, Phase
+from webhook.rings.leaders.self_election import decide_by_election, follow_election
+from webhook.rings.leaders.state import Decision, GroupState, Prerequisite
+from webhook.rings.messages import MessageKind
 
 
 def decide(group: Group, before: GroupState, handover_delay: float = timings.HANDOVER_DELAY) -> Decision:
@@ -32,7 +31,7 @@ def decide(group: Group, before: GroupState, handover_delay: float = timings.HAN
     elif before.record.awaits_backup and group.forced is None:
         return decide(group, GroupState(), handover_delay)
     elif group.members_elect:
-        decision = _decide_by_election(group, before)
+        decision = decide_by_election(group, before)
     else:
         decision = _control(group, failover.with_failure(group, updates.updated(group, before)), handover_delay)
         if not rules.dead_members_may_depart(group, decision.state.record):
@@ -124,7 +123,7 @@ def _without_departures(decision: Decision) -> Decision:
 
 def _act(group: Group, state: GroupState) -> Decision:
     actions = {
-        Phase.STARTING: _follow_election,
+        Phase.STARTING: follow_election,
         Phase.LEADING: phases.lead,
         Phase.HANDING_OVER: phases.hand_over,
         Phase.HELD: phases.hold,
@@ -132,111 +131,3 @@ def _act(group: Group, state: GroupState) -> Decision:
     }
     decision = actions[state.record.phase](group, state)
     return replace(decision, refusals=handover.refusals(group, state))
-
-
-# Decide what a controller without the Lease does for a group. It sends only messages that choose no leader.
-
-
-def stand_by(group: Group, record: Record) -> Leadership:
-    """Return the messages that a group needs, and whether it is safe without another round."""
-    if group.members_elect or (record is NO_RECORD and not rules.has_data_in_old_pods(group)):
-        return Leadership(settled=True)
-    holds = _needed_holds(group, record)
-    is_safe = _is_held(group) or (_is_led(group, record) and not holds)
-    sent = [*keep_running.renewals(group), *suspicion.about_lost_leader(group, record), *holds]
-    is_leader_deleted = any(m.pod.leader_label and m.pod.terminating_or_finished for m in group.members)
-    is_changing = _has_starting_member(group) or is_leader_deleted or keep_running.waiting(group)
-    return Leadership(messages=sent, settled=is_safe and not is_changing)
-
-
-def _needed_holds(group: Group, record: Record) -> list[Message]:
-    candidates = _compared_pods(group, record)
-    return [hold for hold in messages.hold_unled_members(group, record) if hold.recipient.pod.uid not in candidates]
-
-
-def _compared_pods(group: Group, record: Record) -> set[str]:
-    """Return the uids of the pods that the active controller lets stand for election, to compare their copies."""
-    if record.obstacle is not Obstacle.COMPARING:
-        return set()
-    return {m.pod.uid for m in group.reporting if m.has_suitability_hook and in_sync.copy_of(group, record.in_sync, m)}
-
-
-def _is_held(group: Group) -> bool:
-    """Return whether the election of every member is known to be held open."""
-    return not group.is_partly_probed and all(member.election.held for member in group.members if member.election)
-
-
-def _is_led(group: Group, record: Record) -> bool:
-    leader = group.running(record.leader)
-    return leader is not None and leader.claims_to_lead and leader.has_quorum
-
-
-def _has_starting_member(group: Group) -> bool:
-    """Return whether a member is about to respond. It would elect with the other new ones."""
-    return any(m.may_run and not m.supervisor and m.is_starting(group.now) for m in group.members)
-
-
-# Follow an election that the members hold by themselves.
-#
-# That is the first election of every group. It is also every election of a group whose key the controller does not
-# have, or that has habitat.sh/leader-appointment: none. None of the rules protects such a group.
-
-
-def _decide_by_election(group: Group, state: GroupState) -> Decision:
-    """Record the leader that the members have elected and the members that have copied it, and refuse all requests."""
-    elected = group.by_uid.get(group.votes.leader)
-    if state.record is NO_RECORD:
-        state = replace(state, record=first_record.find(group))
-    elif elected and elected is not group.running(state.record.leader):
-        state = appointment.with_elected_leader(group, state, elected)
-    if state.record is not NO_RECORD:
-        state = _with_copies(group, state)
-    refusals = succession.refuse_all_requests(group, group.running(state.record.leader))
-    return replace(_follow_election(group, state), refusals=refusals)
-
-
-def _with_copies(group: Group, state: GroupState) -> GroupState:
-    record, leader = losses.without_crashed(group, state.record), group.running(state.record.leader)
-    if leader and leader.has_crashed_since(record.leader):
-        record = losses.after_unnoticed_crash(group, record, leader)
-    state = updates.with_followers(group, replace(state, record=record, handover=None), leader)
-    leads = leader is not None and (leader.election is None or leader.claims_to_lead)
-    return state.in_phase(Phase.LEADING if leads else Phase.STARTING)
-
-
-def _follow_election(group: Group, state: GroupState) -> Decision:
-    """Give the label to the winner. Send the result only if the election does not finish, or a member has missed it."""
-    votes, sent = group.votes, list[Message]()
-    finished = _most_voted(group, [m for m in group.reporting if m.leader_id])
-    winner = finished or _most_voted(group, group.reporting) or next(iter(group.candidates), None)
-    may_send = group.has_key and not group.follows_outsider(None)
-    if winner and may_send and rules.rules_out_another_majority(group, state.record, winner):
-        is_slow = not finished and (group.members_elect or winner.has_suitability_hook)
-        sent = _finish(group, winner, timings.JOIN if is_slow else SETTLE_SECONDS)
-    labeled = (m.pod.uid for m in group.members if m.pod.leader_label and m.pod.uid not in votes.not_leading)
-    return Decision(
-        state=state,
-        reason="the members have elected a leader" if votes.leader else "the members elect a leader",
-        messages=sent,
-        leader=votes.leader,
-        may_keep_label=next(labeled, ""),
-    )
-
-
-def _finish(group: Group, winner: Member, grace_period: float) -> list[Message]:
-    if not winner.has_quorum:
-        return list(messages.restore_quorum(group, winner))
-    sent: list[Message] = []
-    for member in (member for member in group.reporting if member.sees(winner)):
-        sent += messages.result(member, winner, MessageKind.RESULT, grace_period=grace_period)
-        sent += messages.refresh_census(member, winner)
-    return sent
-
-
-def _most_voted(group: Group, voters: Sequence[Member]) -> Member | None:
-    """Return the candidate that most of these members are for. In a tie, the one with the label wins."""
-    ballots = [voter.election.candidate for voter in voters if voter.election]
-    candidates = (member for member in group.candidates if member.member_id in ballots)
-    return min(
-        candidates, key=lambda m: (-ballots.count(m.member_id), not m.pod.leader_label, m.member_id), default=None
-    )

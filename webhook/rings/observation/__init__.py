@@ -2,5 +2,5 @@
 
 `containers` remembers where containers have ended. `registry` probes the Supervisor in each pod, and keeps its
 responses in a `container_state`. `crash_loops` knows whether its service keeps restarting, and `ports` whether it
-listens. `supervisors` has the result of a round, and finds the members in it that have lost each other.
+listens. `supervisors` has the result of a round, and `links` finds the members in it that have lost each other.
 """

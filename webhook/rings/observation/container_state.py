@@ -1,4 +1,4 @@
-"""Remember what the Supervisor in one container has answered, and derive when to probe it again.
+"""Track the state of the Supervisor in one container, from the results of its probes.
 
 A firewall that rejects connections with a TCP reset looks like a closed port. So the refusal of a known member of a
 leader group counts like a timeout, unless its pod has also closed the controller's idle connection. Without that
@@ -9,40 +9,13 @@ from dataclasses import dataclass, field
 from enum import Enum, auto
 
 from webhook.rings.core.pods import RingPod
-from webhook.rings.gossip.reported import Position, Process, SupervisorIdentity
+from webhook.rings.gossip.reported import Process, SupervisorIdentity
 from webhook.rings.observation.census import CensusCheck
 from webhook.rings.observation.client import SILENCE, ProbeError
 from webhook.rings.observation.crash_loops import MIN_CRASHES, CrashCounter
+from webhook.rings.observation.positions import LastPosition
 from webhook.rings.observation.reconfiguration import Outcome, Reconfiguration
 from webhook.rings.observation.roles import RoleCheck
-
-RETENTION_SECONDS = 3.0
-
-
-# Keep the position of a member while its next health check runs.
-#
-# A Supervisor empties the output of a hook when it starts that hook again (`tee_standard_stream` in Habitat's
-# components/common/src/templating/hooks.rs). On a busy node, many requests therefore find no position.
-
-
-@dataclass(slots=True)
-class LastPosition:
-    """The last position of a member. A synchronous group without fencing can rely only on a current one."""
-
-    _position: Position | None = None
-    _seen_at: float = 0.0
-
-    def update(self, reported: Position | ProbeError | None, now: float) -> Position | None:
-        """Record what a Supervisor reports, and return the position that counts.
-
-        That of an asynchronous service only ranks its copy, so it still counts after a request that has failed.
-        """
-        if isinstance(reported, Position):
-            self._position, self._seen_at = reported, now
-            return reported
-        last = self._position if now - self._seen_at <= RETENTION_SECONDS else None
-        return last if last and (last.fencing if reported is None else not last.synchronous) else None
-
 
 _MIN_RETRY_SECONDS, _MAX_RETRY_SECONDS = 0.25, 60.0
 _RETRY_FRACTION = 1 / 8

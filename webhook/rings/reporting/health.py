@@ -15,7 +15,8 @@ from webhook.rings.gossip.reported import ReportedState
 from webhook.rings.gossip.rumors import Health
 from webhook.rings.newcomers.applied import AppliedSummary
 from webhook.rings.observation.client import ProbeError
-from webhook.rings.observation.supervisors import BrokenLinks, LiveSupervisor, by_group, members_of
+from webhook.rings.observation.links import BrokenLinks
+from webhook.rings.observation.supervisors import LiveSupervisor, by_group, members_of
 from webhook.rings.reporting.health_nodes import NodeHealth
 from webhook.rings.rounds.result import RoundResult
 

@@ -9,7 +9,7 @@
    Nothing waits that a first start needs: the first content of a bind, or the members of the service's own group.
 """
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 
@@ -17,48 +17,20 @@ import orjson
 
 from webhook.rings.binds.deliverer import Deliverer
 from webhook.rings.binds.views import View
-from webhook.rings.core.awaited import MAX_AWAITED, awaited_hosts, host_of, may_be_waiting
+from webhook.rings.core.awaited import may_be_waiting
 from webhook.rings.core.pods import RingPod
-from webhook.rings.gossip.reported import ReportedState, SupervisorIdentity
-from webhook.rings.gossip.reported_applied import MAX_COPIED_BYTES
+from webhook.rings.gossip.reported import SupervisorIdentity
 from webhook.rings.gossip.reported_services import Bind
 from webhook.rings.gossip.rumors import AppliedName, AppliedRumor, ServiceRumor
-from webhook.rings.messages import Message, MessageKind, applied_copies, service_copy
+from webhook.rings.messages import Message, MessageKind
 from webhook.rings.newcomers.applied import AppliedCopier
-from webhook.rings.observation.client import ProbeError, ring_key
+from webhook.rings.newcomers.members import MemberCopier
+from webhook.rings.newcomers.postponed import PostponedCopies
+from webhook.rings.observation.client import ProbeError
 from webhook.rings.observation.registry import SupervisorRegistry
 from webhook.rings.observation.supervisors import LiveSupervisor, Observation
 from webhook.rings.rounds.gaps import Delays, LateGroups, may_run_without_values, would_be_missed
 from webhook.rings.rounds.sender import MessageSender, Postpone, is_result, never
-
-_MAX_POSTPONED_BYTES = 2 * MAX_COPIED_BYTES
-
-
-class PostponedCopies:
-    """The waiting rumors of one ring, by their recipient's uid. The only pod that had them may end meanwhile."""
-
-    def __init__(self) -> None:
-        self._rumors: dict[str, list[AppliedRumor]] = {}
-
-    def keep(self, message: Message) -> bool:
-        """Keep the rumors of a message, and return whether there is room for them."""
-        rumors = [rumor for rumor in message.rumors if isinstance(rumor, AppliedRumor)]
-        shared = {rumor: rumor for some in (rumors, *self._rumors.values()) for rumor in some}
-        if sum(len(rumor.content) for rumor in shared) > _MAX_POSTPONED_BYTES:
-            return False
-        self._rumors.setdefault(message.recipient.pod.uid, []).extend(shared[rumor] for rumor in rumors)
-        return True
-
-    def names(self, member: LiveSupervisor) -> set[AppliedName]:
-        return {rumor.name for rumor in self._rumors.get(member.pod.uid, ())}
-
-    def take(self, members: Iterable[LiveSupervisor]) -> list[Message]:
-        """Return the messages for another attempt, and forget them."""
-        return [copy for member in members for copy in applied_copies(member, self._rumors.pop(member.pod.uid, ()))]
-
-    def retain(self, uids: Collection[str]) -> None:
-        """Forget the rumors of all other pods."""
-        self._rumors = {uid: rumors for uid, rumors in self._rumors.items() if uid in uids}
 
 
 @dataclass(slots=True)
@@ -221,52 +193,3 @@ def _is_about_provider(message: Message) -> bool:
 def _is_satisfied(bind: Bind, view: View) -> bool:
     first = view.group(bind.group).first
     return first is not None and set(bind.required).issubset(orjson.loads(first.exports or b"{}"))
-
-
-class MemberCopier:
-    """Plans the copies in one ring. It keeps no state while no pod waits."""
-
-    def __init__(self, registry: SupervisorRegistry) -> None:
-        self._registry = registry
-        self._sent: dict[str, set[str]] = {}
-        """The ids of the members whose rumors were sent to each waiting member."""
-
-    def plan(self, observed: Observation, now: float) -> list[Message]:
-        pairs = list(self._missing_pairs(observed, now))
-        subjects = {subject.member_id: subject for _, subject in pairs}
-        rumors = self._announcements(list(subjects.values())[:MAX_AWAITED])
-        messages = []
-        for recipient, subject in pairs:
-            if rumor := rumors.get(subject.member_id):
-                messages.append(service_copy(recipient, subject, rumor))
-        return messages
-
-    def record_sent(self, messages: Iterable[Message]) -> None:
-        for message in messages:
-            if message.kind is MessageKind.COPY and message.subject and message.recipient.member_id in self._sent:
-                self._sent[message.recipient.member_id].add(message.subject.member_id)
-
-    def _missing_pairs(self, observed: Observation, now: float) -> Iterator[tuple[LiveSupervisor, LiveSupervisor]]:
-        """Yield each waiting member with each one whose rumor was not sent to it yet."""
-        registry, awaited = self._registry, awaited_hosts(observed.pods, now)
-        waiting = [s for s in observed.supervisors if s.pod.uid in awaited and s.service]
-        self._sent = {s.member_id: self._sent.get(s.member_id, set()) for s in waiting}
-        by_host = {host_of(s.pod): s for s in observed.supervisors} if waiting else {}
-        for recipient in (s for s in waiting if registry.client.can_send(s.pod)):
-            for subject in filter(None, map(by_host.get, awaited[recipient.pod.uid])):
-                has_same_key = ring_key(registry.client, subject.pod) == ring_key(registry.client, recipient.pod)
-                if has_same_key and subject.member_id not in self._sent[recipient.member_id]:
-                    yield recipient, subject
-
-    def _announcements(self, members: Sequence[LiveSupervisor]) -> dict[str, ServiceRumor]:
-        """Return the rumor with which each member announces its service, by member id."""
-        unread = [member.pod for member in members if member.service and not member.reported]
-        responses = self._registry.fetch_states(unread) if unread else {}
-        rumors = {}
-        for member in members:
-            report = member.reported or responses.get(member.pod.uid)
-            if isinstance(report, ReportedState) and member.service:
-                group = report.services.get(member.service.group)
-                if group and group.own and group.own.exports:
-                    rumors[member.member_id] = group.own
-        return rumors

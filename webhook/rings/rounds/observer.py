@@ -7,8 +7,9 @@ from webhook.rings.core.pods import RingPod
 from webhook.rings.gossip.reported import ReportedState
 from webhook.rings.observation.client import Disconnect, ProbeError
 from webhook.rings.observation.containers import ContainerHistory
+from webhook.rings.observation.links import BrokenLinks
 from webhook.rings.observation.registry import SupervisorRegistry
-from webhook.rings.observation.supervisors import BrokenLinks, LiveSupervisor, Observation
+from webhook.rings.observation.supervisors import LiveSupervisor, Observation
 from webhook.rings.rounds.schedule import ProbeSchedule
 
 SILENCE_SECONDS = 2

@@ -14,7 +14,8 @@ from webhook.rings.core.pods import RingPod
 from webhook.rings.leaders.evidence.votes import MAX_VOTERS_PROBED, VoteCache, electorate
 from webhook.rings.leaders.state import Leadership
 from webhook.rings.messages import SETTLE_SECONDS, Message
-from webhook.rings.observation.supervisors import BrokenLinks, LiveSupervisor, Observation, by_group, members_of
+from webhook.rings.observation.links import BrokenLinks
+from webhook.rings.observation.supervisors import LiveSupervisor, Observation, by_group, members_of
 
 _MAX_PROBES_PER_ROUND = 8
 """A thorough round probes this many Supervisors. The others follow in later rounds."""

@@ -19,7 +19,8 @@ from bench.heal.gateway import butterfly
 from testbed.rings.model.client import pod
 from testbed.samples.ring_pods import with_fields
 from webhook.controller.rounds import client
-from webhook.controller.rounds.client import HttpGossipClient, push
+from webhook.controller.rounds.client import HttpGossipClient
+from webhook.controller.rounds.zmtp import push
 from webhook.rings.core.pods import RingPod
 from webhook.rings.gossip import reported
 from webhook.rings.gossip.large_response import MAX_RESPONSE_VALUES

@@ -15,7 +15,7 @@ from testbed.rings.model.client import pod
 from testbed.rings.model.pods import RING
 from tests.support.platforms import needs_linux
 from webhook.common.names.rings import Ring
-from webhook.controller.rounds.workers import IdleConnections
+from webhook.controller.rounds.connections import IdleConnections
 from webhook.rings.core.pods import LEADS, RingPod
 from webhook.rings.rounds.observer import SILENCE_SECONDS
 

@@ -17,7 +17,7 @@ from testbed.rings.model.pods import RING, numbered_pod
 from webhook.common.names.rings import Ring
 from webhook.common.runtime.log import Log
 from webhook.controller.rounds import loop, workers
-from webhook.controller.rounds.client import NamespaceLimiter
+from webhook.controller.rounds.limiter import NamespaceLimiter
 from webhook.controller.rounds.loop import RoundLoop
 from webhook.controller.rounds.workers import WORKERS
 from webhook.inject.annotations.binds import ServiceBind

@@ -21,7 +21,8 @@ from webhook.common.findings.model import Finding, LogExcerpt
 from webhook.common.findings.ring_codes import RingCode
 from webhook.diagnosis.formatting import finding_json
 from webhook.diagnosis.web.app import create_base_app
-from webhook.diagnosis.web.dashboard.feed import Feed, create_dashboard_app
+from webhook.diagnosis.web.dashboard.app import create_dashboard_app
+from webhook.diagnosis.web.dashboard.feed import Feed
 from webhook.diagnosis.web.playground.review import SendReview
 from webhook.diagnosis.web.playground.server import listening
 

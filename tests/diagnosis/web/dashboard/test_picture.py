@@ -16,7 +16,7 @@ from webhook.common.findings.pod_causes import Cause
 from webhook.diagnosis.cluster.connection import connection_arguments
 from webhook.diagnosis.status.causes import UnreadyReason
 from webhook.diagnosis.status.startup import UnreadyContainer
-from webhook.diagnosis.web.dashboard.picture import CONTROLLERS, newest_first, parse_event
+from webhook.diagnosis.web.dashboard.events import CONTROLLERS, newest_first, parse_event
 from webhook.rings.core.pod_parser import ring_pod
 from webhook.rings.core.pods import RingPod
 

@@ -9,7 +9,8 @@ import pytest
 
 from testbed.processes.command_line import DEPLOYMENT
 from webhook.diagnosis.web.app import MAX_BYTES
-from webhook.diagnosis.web.dashboard.feed import Feed, create_dashboard_app
+from webhook.diagnosis.web.dashboard.app import create_dashboard_app
+from webhook.diagnosis.web.dashboard.feed import Feed
 from webhook.diagnosis.web.playground.server import LOOPBACK, WebhookClient, cpu_watchdog
 
 REQUEST: dict[str, Any] = {"manifest": "kind: Pod", "policy": "", "enabled": True, "defaults": {}}

@@ -9,7 +9,7 @@ import pytest
 from testbed.processes.command_line import run
 from testbed.samples.harts import REDIS
 from tests.packages.images.image_command import error_of, packages_in, run_image
-from webhook.cli.commands.image import image
+from webhook.cli.commands.image.command import image
 
 
 def test_image_goes_to_standard_output(origins, tmp_path):
@@ -144,7 +144,7 @@ def test_interrupted_command_leaves_the_earlier_archive_behind_a_link(origins, t
         assert signal.getsignal(number) is not signal.SIG_DFL, "the signal would end the tests"
         signal.raise_signal(number)
 
-    monkeypatch.setattr("webhook.cli.commands.image.write_archive", interrupt)
+    monkeypatch.setattr("webhook.cli.commands.image.command.write_archive", interrupt)
     (tmp_path / "out").mkdir()
     (tmp_path / "out/1.tar").write_text("old")
     (link := tmp_path / "out/latest.tar").symlink_to("1.tar")

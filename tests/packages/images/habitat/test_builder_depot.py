@@ -13,7 +13,7 @@ from testbed.servers.depot import fake_depot
 from testbed.servers.scripted import Request, scripted
 from webhook.cli.output.progress import progress
 from webhook.packages.images import http
-from webhook.packages.images.habitat import builder_depot
+from webhook.packages.images.habitat import builder_download
 from webhook.packages.images.habitat.builder_client import BuilderClient, BuilderError
 
 NAME = "core/redis:8.2.1-20261102120000"
@@ -146,7 +146,7 @@ def test_download_waits_longer_than_other_requests(depot, monkeypatch):
 
 
 def test_stop_ends_a_download_that_waits_for_builder(depot, tmp_path):
-    downloader = builder_depot.Downloader(BuilderClient(depot.url))
+    downloader = builder_download.Downloader(BuilderClient(depot.url))
 
     def stop_and_wait(request: Request) -> None:
         downloader.stop()

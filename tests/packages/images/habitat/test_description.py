@@ -4,7 +4,8 @@ from typing import Any
 
 import pytest
 
-from webhook.packages.images.habitat.description import Description, Plan, Port
+from webhook.packages.images.habitat.description import Description, Port
+from webhook.packages.images.habitat.plan_source import PlanSource
 from webhook.packages.images.habitat.release import Package
 
 IDENT = {"origin": "acme", "name": "web", "version": "1.0.0", "release": "20261102120000"}
@@ -44,7 +45,7 @@ def describe(**metadata: Any) -> Description:
     ],
 )
 def test_binds_are_read_or_unknown(source: str, binds: dict[str, str] | None) -> None:
-    entries = Plan(source).entries("pkg_binds")
+    entries = PlanSource(source).entries("pkg_binds")
     assert entries is None if binds is None else entries is not None and binds.items() <= entries.items()
 
 

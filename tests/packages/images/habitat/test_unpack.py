@@ -89,7 +89,7 @@ def test_existing_archive_survives_a_failed_write(origins, tmp_path, monkeypatch
         file.write(b"half")
         raise OSError("the disk is full")
 
-    monkeypatch.setattr("webhook.cli.commands.image.write_archive", fail)
+    monkeypatch.setattr("webhook.cli.commands.image.command.write_archive", fail)
     (tmp_path / "out").mkdir()
     output = tmp_path / "out/redis.tar"
     output.write_text("old")

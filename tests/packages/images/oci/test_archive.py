@@ -12,7 +12,8 @@ from pathlib import Path
 import pytest
 
 from tests.packages.images.random_images import random_image
-from webhook.packages.images.oci.image import Image, digest, write_archive
+from webhook.packages.images.oci.archive import write_archive
+from webhook.packages.images.oci.image import Image, digest
 
 NAME = "registry.example.com/core/redis:8.2.1-20261102120000"
 

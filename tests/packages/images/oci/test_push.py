@@ -12,8 +12,8 @@ from tests.packages.images.oci.conftest import log_in
 from tests.packages.images.random_images import random_image
 from webhook.packages.images.oci import upload
 from webhook.packages.images.oci.errors import RegistryError
+from webhook.packages.images.oci.mounts import MountCache
 from webhook.packages.images.oci.push import push
-from webhook.packages.images.oci.upload import MountCache
 
 
 def test_transient_errors_are_retried(registry: FakeRegistry, tmp_path: Path) -> None:

@@ -10,8 +10,9 @@ from testbed.servers.fake_registry import BASIC, PASSWORD, USER, FakeRegistry, f
 from testbed.servers.scripted import Request, RequestHandler, scripted
 from webhook.common.objects.image_reference import ImageReference
 from webhook.packages.images.http import HttpClient
+from webhook.packages.images.oci.realms import realm_is_trusted
 from webhook.packages.images.oci.registry import ImageChecker, RegistryEndpoint, load_allowed_registries
-from webhook.packages.images.oci.session import encode_credential, realm_is_trusted
+from webhook.packages.images.oci.session import encode_credential
 
 
 @pytest.fixture

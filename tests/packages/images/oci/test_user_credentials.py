@@ -15,9 +15,9 @@ from testbed.servers.fake_registry import FakeRegistry, fake_registry
 from testbed.servers.scripted import Request
 from tests.packages.images.oci.conftest import log_in
 from webhook.packages.images.http import HttpClient
-from webhook.packages.images.oci.connection import find_credential
 from webhook.packages.images.oci.errors import RegistryError
 from webhook.packages.images.oci.session import RegistrySession, encode_credential
+from webhook.packages.images.oci.user_credentials import find_credential
 
 HOST = "registry.example.com"
 

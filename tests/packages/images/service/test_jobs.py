@@ -10,7 +10,8 @@ from tests.controller.follow.clock import Clock
 from webhook.common.runtime.log import Log
 from webhook.packages.images.habitat.errors import PackageError
 from webhook.packages.images.service import jobs as module
-from webhook.packages.images.service.jobs import MAX_QUEUED_JOBS, BuildQueue, ImageBuilderMetrics
+from webhook.packages.images.service.jobs import MAX_QUEUED_JOBS, BuildQueue
+from webhook.packages.images.service.metrics import ImageBuilderMetrics
 from webhook.packages.images.service.request import ImageRequest
 from webhook.packages.images.service.worker import RequestDeniedError
 

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from testbed.rings.model.pods import NOW
 from tests.rings.binds.conditions.members import member, with_digest
-from webhook.rings.binds.deliverer import ChangeWatch
+from webhook.rings.binds.changes import ChangeWatch
 from webhook.rings.messages import SETTLE_SECONDS
 from webhook.rings.observation.container_state import ROUTINE_CHECK_SECONDS
 

@@ -18,7 +18,7 @@ from tests.rings.binds.conditions.members import (
 )
 from webhook.common.objects.owners import ARGO_HASH
 from webhook.rings.binds.first import GRACE_SECONDS, BoundGroup, FirstPlan
-from webhook.rings.binds.forwarding import providers_by_group
+from webhook.rings.binds.providers import providers_by_group
 from webhook.rings.core.pods import Owner
 from webhook.rings.gossip.rumors import STAND_IN, Health, SysInfo
 

@@ -15,7 +15,8 @@ from tests.rings.binds.conditions.members import (
     views_of,
     with_report,
 )
-from webhook.rings.binds.forwarding import plan_copies, providers_by_group
+from webhook.rings.binds.forwarding import plan_copies
+from webhook.rings.binds.providers import providers_by_group
 from webhook.rings.messages import SETTLE_SECONDS
 
 PROVIDER = member(1)

@@ -15,8 +15,8 @@ from tests.rings.binds.conditions.members import (
     view_of,
 )
 from webhook.rings.binds.backends import Backend
-from webhook.rings.binds.deliverer import PROVIDER_WAIT_SECONDS, plan_service_bind
 from webhook.rings.binds.offers import Offer
+from webhook.rings.binds.service_binds import PROVIDER_WAIT_SECONDS, plan_service_bind
 from webhook.rings.gossip.reported import Election
 from webhook.rings.gossip.rumors import Health, SysInfo
 

@@ -25,10 +25,10 @@ from webhook.rings.gossip.reported import Position
 from webhook.rings.leaders.changes.handover import advance, refusals
 from webhook.rings.leaders.evidence.readiness import Readiness
 from webhook.rings.leaders.machine import decide
+from webhook.rings.leaders.pace import pace_after
 from webhook.rings.leaders.record import Phase
 from webhook.rings.leaders.switchover import Refusal
 from webhook.rings.leaders.timings import HANDOVER_DELAY, LAG, POSITION, RETRY
-from webhook.rings.leaders.tracker import pace_after
 from webhook.rings.observation.census import Census
 from webhook.rings.observation.roles import Adoption
 

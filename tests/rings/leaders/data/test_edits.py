@@ -11,8 +11,9 @@ from webhook.common.names.rings import Ring
 from webhook.common.objects.owners import ARGO_HASH
 from webhook.rings.core.pods import Owner
 from webhook.rings.leaders.data import edits, restores
-from webhook.rings.leaders.machine import decide, stand_by
+from webhook.rings.leaders.machine import decide
 from webhook.rings.leaders.record import NO_RECORD, Followers, Obstacle, Phase, from_text, to_text
+from webhook.rings.leaders.standby import stand_by
 from webhook.rings.leaders.state import GroupState
 
 OLD_RING = Ring("shop", "old")

@@ -22,8 +22,8 @@ from tests.rings.leaders.groups import (
     state,
     view,
 )
+from webhook.rings.core.data_volume import DataVolume
 from webhook.rings.core.pod_parser import ring_pod
-from webhook.rings.core.pods import DataVolume
 from webhook.rings.gossip.reported import Position
 from webhook.rings.leaders import timings
 from webhook.rings.leaders.data import in_sync

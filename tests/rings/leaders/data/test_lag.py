@@ -20,7 +20,7 @@ from tests.rings.leaders.groups import (
 )
 from webhook.rings.gossip.reported import Position
 from webhook.rings.leaders.changes.updates import updated
-from webhook.rings.leaders.data import losses
+from webhook.rings.leaders.data import lag
 
 
 @pytest.mark.parametrize(
@@ -87,18 +87,18 @@ def kept(leader, *followers, seconds=600, before=None) -> list[int]:
     """Return the copies that stay in sync if these followers have missed writes for some seconds."""
     record = (before or state()).record
     since = {follower.pod.uid: NOW - seconds for follower in followers}
-    return names(losses.without_lagging(group(leader, *followers), record, leader, since).in_sync)
+    return names(lag.without_lagging(group(leader, *followers), record, leader, since).in_sync)
 
 
 def test_time_of_a_follower_does_not_begin_while_the_leader_does_not_serve() -> None:
     paused = member(1)
-    assert losses.lagging(group(paused, member(2), member(3, ready=False)), state().record, paused, {}) == {}
+    assert lag.lagging(group(paused, member(2), member(3, ready=False)), state().record, paused, {}) == {}
 
 
 def test_synchronous_follower_that_has_ended_gets_the_time_of_one_that_lags() -> None:
     leader, gone = leading(), ended(3)
     record = state(synchronous=True).record
-    assert losses.lagging(group(leader, member(2), gone), record, leader, {}) == {gone.pod.uid: NOW}
+    assert lag.lagging(group(leader, member(2), gone), record, leader, {}) == {gone.pod.uid: NOW}
 
 
 def test_only_a_leader_that_serves_and_has_the_data_leaves_followers_behind() -> None:

@@ -21,9 +21,9 @@ from tests.rings.leaders.groups import (
 )
 from webhook.rings.gossip.reported import Position
 from webhook.rings.leaders.machine import decide
+from webhook.rings.leaders.pace import pace_after
 from webhook.rings.leaders.record import Obstacle, Phase
 from webhook.rings.leaders.switchover import forced
-from webhook.rings.leaders.tracker import pace_after
 
 STREAMING = Position(5, synchronous=True, fencing=True)
 DETACHED = replace(STREAMING, detached=True)

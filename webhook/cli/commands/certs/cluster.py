@@ -17,7 +17,8 @@ from webhook.common.kube.client import Client
 from webhook.common.runtime.errors import CommandError
 from webhook.common.text import PROGRAM
 from webhook.diagnosis.certificates import CertificateReport, as_json, as_text, examine_certificates, signer
-from webhook.diagnosis.cluster.connection import api_errors, connect
+from webhook.diagnosis.cluster.api_errors import api_errors
+from webhook.diagnosis.cluster.connection import connect
 from webhook.diagnosis.formatting import format_timestamp
 
 _POLL_SECONDS = 1.0

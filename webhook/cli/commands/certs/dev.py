@@ -7,8 +7,8 @@ import click
 
 from certs.authority import CertificateError
 from certs.dev import CA_CERTIFICATE, CERTIFICATE, KEY, LEAF_DAYS, issue, load_authority, write
-from webhook.cli.errors import interruptible
 from webhook.cli.group import Command
+from webhook.cli.interruption import interruptible
 from webhook.common.runtime.errors import CommandError
 
 _EPILOG = """\b

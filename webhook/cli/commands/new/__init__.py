@@ -1,5 +1,5 @@
 """`habitat-webhook new`: print a manifest that runs a Habitat package.
 
 `command` calls `webhook.packages.generator`. Before that, `existing_workload` reads what the cluster has of the
-workload. Afterwards, `command` finds out what the manifest will meet in its namespace.
+workload. Afterwards, `preflight` finds out what the manifest will meet in its namespace.
 """

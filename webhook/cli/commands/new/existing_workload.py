@@ -16,7 +16,7 @@ from webhook.common.kube.kubeconfig import NoContextError
 from webhook.common.kube.paths import path_to
 from webhook.common.objects.raw import annotations_of, mapping, sequence, string
 from webhook.common.runtime.errors import CommandError
-from webhook.diagnosis.cluster.connection import describe_api_error
+from webhook.diagnosis.cluster.api_errors import describe_api_error
 from webhook.diagnosis.queries import collection_path, list_objects
 from webhook.packages.generator.existing import Existing, StoredData, StoredObject, StoredWorkload
 from webhook.packages.generator.model import WorkloadOptions

@@ -1,4 +1,5 @@
 """Serve the web page that shows the rings of a cluster.
 
-`picture` turns Events and a report on rings into JSON, and `feed` serves the page and streams that JSON to it.
+`picture` turns a report on rings into JSON, with its `members` and `events`. `app` serves the page, and `feed` streams
+that JSON to it.
 """

@@ -1,15 +1,9 @@
-"""Serve the dashboard, and send what changes to all open pages. The parts are compared once for all of them."""
+"""Stream the changes of the dashboard to all open pages. The parts are compared once for all of them."""
 
 import threading
 from collections.abc import Iterator, Mapping
 
-import flask
 import orjson
-
-from webhook.admission.watchdog import CpuWatchdog
-from webhook.diagnosis.web.app import create_base_app
-from webhook.diagnosis.web.playground.page import add_playground
-from webhook.diagnosis.web.playground.review import SendReview
 
 KEEP_ALIVE_SECONDS = 10.0
 """The interval of keep-alive messages, which reveal that a page was closed."""
@@ -54,12 +48,3 @@ class Feed:
 def _format_event(parts: list[tuple[str, bytes]]) -> bytes:
     """Return one event. It fits on one line, because orjson writes no line breaks."""
     return b"data: {" + b",".join(orjson.dumps(name) + b":" + text for name, text in parts) + b"}\n\n"
-
-
-def create_dashboard_app(feed: Feed, send: SendReview, budget: CpuWatchdog) -> flask.Flask:
-    """Return the application that shows the rings of a feed, and the playground beside them."""
-    app = create_base_app()
-    add_playground(app, "/playground", send, budget)
-    app.add_url_rule("/", "index", lambda: app.send_static_file("rings.html"))
-    app.add_url_rule("/rings", "rings", lambda: flask.Response(feed.follow(), content_type="text/event-stream"))
-    return app

@@ -7,14 +7,11 @@ of pods.
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
-from datetime import datetime
 from typing import Any
 
 import orjson
 
-from webhook.common.commands import Quoted, command
-from webhook.common.findings.model import Finding, Severity, Trait
-from webhook.common.objects.raw import mapping
+from webhook.common.findings.model import Finding, Severity
 from webhook.common.text import pluralize
 from webhook.diagnosis.formatting import finding_json
 from webhook.diagnosis.status.binds import describe_service_binds
@@ -22,10 +19,11 @@ from webhook.diagnosis.status.failover import describe_failovers
 from webhook.diagnosis.status.leaders import describe_copies
 from webhook.diagnosis.status.report import KeyStatus, PodState, PodStatus, Presence, RingReport, RingStatus
 from webhook.diagnosis.status.startup import UnreadyContainer
-from webhook.diagnosis.status.workloads import workload_table
+from webhook.diagnosis.status.workload_table import workload_table
 from webhook.diagnosis.unchecked import remarks
-from webhook.rings.core import service
-from webhook.rings.core.pods import RingPod, full_name, short_name
+from webhook.diagnosis.web.dashboard.events import ControllerEvent, newest_first
+from webhook.diagnosis.web.dashboard.members import member_json, next_command, short_labels, state_of
+from webhook.rings.core.pods import full_name, short_name
 from webhook.rings.leaders.record import Phase
 
 OVERVIEW = "overview"
@@ -45,28 +43,6 @@ _LEADER_UNKNOWN = "leader unknown"
 
 _MAX_EVENTS = 12
 _MAX_EVENTS_PER_RING = 8
-
-
-_DESCRIPTIONS = {
-    PodState.RUNNING: "The pod is Ready.",
-    PodState.RESTARTING: "Its Supervisor has exited, and is being restarted.",
-    PodState.STARTING: "Its Supervisor has not started yet.",
-    PodState.WAITS_FOR_KEY: "The pod is waiting for the Secret with the ring key.",
-    PodState.TERMINATING: "The pod is terminating, or has finished.",
-    PodState.NOT_INJECTED: "The pod has the label of the ring, but was not injected.",
-    PodState.NODE_LOST: "The pod's node does not answer.",
-}
-_UNREADY_DESCRIPTION = "Its Supervisor is running, but the pod is not Ready."
-_NO_KNOWN_PROBLEM = "No problem is known. A new pod needs a few seconds."
-
-_UNREADY = "not ready"
-"""The state of a pod that is not Ready although its Supervisor runs."""
-
-_MAX_LABEL_LENGTH = 9
-
-
-CONTROLLERS = tuple(f"habitat.sh/{part}-controller" for part in ("ring", "follow", "injection", "certificate"))
-"""The reportingComponent of the Events that the page shows, as in webhook/controller/."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -196,12 +172,12 @@ def _group_json(
     peers: Mapping[str, Sequence[str]],
 ) -> dict[str, Any]:
     members = []
-    for pod, label in zip(pods, _short_labels([p.pod for p in pods]), strict=True):
+    for pod, label in zip(pods, short_labels([p.pod for p in pods]), strict=True):
         member = pod.pod
         findings = findings_by_pod.get(full_name(member), ())
-        command = _next_command(pod, findings, context.containers.get(member.uid), context.program) + context.connection
+        command = next_command(pod, findings, context.containers.get(member.uid), context.program) + context.connection
         members.append(
-            _member_json(pod, findings) | {"command": command, "label": label, "peers": peers.get(member.uid, ())}
+            member_json(pod, findings) | {"command": command, "label": label, "peers": peers.get(member.uid, ())}
         )
     return {"name": name, "leader": None, "election": "", "members": members}
 
@@ -231,7 +207,7 @@ def _leadership(status: RingStatus, group: str, pods: Sequence[PodStatus]) -> di
 
 def _facts(status: RingStatus) -> list[tuple[str, str]]:
     """Return the facts about a ring, as pairs of a name and a text."""
-    states = Counter(_state_of(pod) for pod in status.pods)
+    states = Counter(state_of(pod) for pod in status.pods)
     facts = [("Members", ", ".join(f"{count} {state}" for state, count in states.most_common()) or "none")]
     facts += [("Service", f"{status.ring.service}: {status.service.presence.value}")]
     facts += [("Ring key", _describe_key(key)) for key in status.keys] or [("Ring key", "none")]
@@ -253,109 +229,3 @@ def _describe_key(key: KeyStatus) -> str:
     if not key.managed:
         return f"your own, Secret {key.secret}"
     return "managed" if key.presence in (Presence.PRESENT, Presence.UNCHECKED) else f"managed, {key.presence.value}"
-
-
-def _member_json(status: PodStatus, findings: Sequence[Finding]) -> dict[str, Any]:
-    """Return what the page shows of a pod, given the findings that name it."""
-    pod = status.pod
-    errors = [finding for finding in findings if finding.kind.severity is Severity.ERROR]
-    unready = _state_of(status) == _UNREADY
-    waits = unready or status.state in (PodState.RESTARTING, PodState.STARTING, PodState.WAITS_FOR_KEY)
-    sentences = [
-        _UNREADY_DESCRIPTION if unready else _DESCRIPTIONS[status.state],
-        *([_NO_KNOWN_PROBLEM] if waits and not findings else []),
-    ]
-    return {
-        "id": full_name(pod),
-        "look": "going"
-        if status.state is PodState.TERMINATING
-        else "error"
-        if errors
-        else "waiting"
-        if waits
-        else "ready",
-        "state": _state_of(status),
-        "follows": status.role == "follower",
-        "said": " ".join(sentences),
-        "findings": [finding.kind.code for finding in findings],
-        "since": pod.created,
-        "address": pod.address,
-        "node": pod.node,
-    }
-
-
-def _state_of(status: PodStatus) -> str:
-    """Return the state in one or two words."""
-    return _UNREADY if status.state is PodState.RUNNING and not status.pod.ready else status.state.value
-
-
-def _next_command(
-    status: PodStatus, findings: Sequence[Finding], container: UnreadyContainer | None, program: str
-) -> str:
-    """Return the command that shows more about a pod. `container` is None if the pod is Ready."""
-    pod = status.pod
-    if status.state is PodState.NODE_LOST:
-        return command("kubectl describe node {}", pod.node)
-    if any(Trait.REPAIRED in finding.kind.traits for finding in findings):
-        return f"{program} check"
-    if status.state is PodState.NOT_INJECTED:
-        return command("{} explain {} -n {}", Quoted(program), f"pod/{pod.name}", pod.namespace)
-    if status.state is PodState.WAITS_FOR_KEY and pod.ring:
-        return command("kubectl describe service {} -n {}", pod.ring.service, pod.ring.namespace)
-    started = pod.running_since is not None or pod.has_started
-    if status.state is PodState.TERMINATING or not started or (container and container.blocked):
-        return command("kubectl describe pod {} -n {}", pod.name, pod.namespace)
-    logs = command("kubectl logs {} -n {}", pod.name, pod.namespace)
-    if container is None:
-        return f"{logs} --tail=50"
-    previous = " --previous" if status.state is PodState.RESTARTING and container.restarts else ""
-    return command("{} -c {} --tail=50", logs, container.name) + previous
-
-
-def _short_labels(pods: Sequence[RingPod]) -> list[str]:
-    """Return a short name for each pod of a group: its last part, if that is unique."""
-    suffixes = [pod.name.rpartition("-")[2] for pod in pods]
-    count = Counter(suffixes)
-    return [
-        pod.name if len(pod.name) <= _MAX_LABEL_LENGTH or count[suffix] > 1 else f"…{suffix}"
-        for pod, suffix in zip(pods, suffixes, strict=True)
-    ]
-
-
-@dataclass(frozen=True, slots=True)
-class ControllerEvent:
-    """One Event, with the field names of the page's JSON.
-
-    `at` is in seconds since the epoch. `ring` is "namespace/name", or "" if the Event is not about a ring's Service.
-    """
-
-    at: float
-    reason: str
-    note: str
-    warning: bool
-    about: str
-    ring: str
-
-
-def parse_event(raw: Mapping[str, Any]) -> ControllerEvent:
-    """Parse an Event of the core API group."""
-    regarding = mapping(raw, "involvedObject")
-    kind, name, namespace = (str(regarding.get(key) or "") for key in ("kind", "name", "namespace"))
-    ring = service.ring_of({"metadata": {"name": name, "namespace": namespace}}) if kind == "Service" else None
-    observed_at = mapping(raw, "series").get("lastObservedTime") or raw.get("eventTime") or raw.get("lastTimestamp")
-    return ControllerEvent(
-        at=datetime.fromisoformat(observed_at).timestamp() if observed_at else 0.0,
-        reason=str(raw.get("reason") or ""),
-        note=str(raw.get("message") or ""),
-        warning=raw.get("type") == "Warning",
-        about=f"{kind} {namespace}/{name}",
-        ring=f"{ring.namespace}/{ring.name}" if ring else "",
-    )
-
-
-def newest_first(events: Iterable[ControllerEvent]) -> list[ControllerEvent]:
-    """Return each event once. The controller reports some both on the ring's Service and on the owners of its pods."""
-    unique: dict[tuple[str, str], ControllerEvent] = {}
-    for event in sorted(events, key=lambda event: (bool(event.ring), event.at)):
-        unique[event.reason, event.note] = event
-    return sorted(unique.values(), key=lambda event: (-event.at, event.reason, event.note))

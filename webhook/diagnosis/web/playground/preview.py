@@ -1,8 +1,8 @@
-"""Show a workload with its injected pods, explain each new line, and collect the API server's messages."""
+"""Build what the playground shows for a manifest."""
 
 import json
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Any
@@ -18,6 +18,7 @@ from webhook.common.names.keys import DEFAULT_PREFIX, PREFIX
 from webhook.common.runtime.errors import UnreadableInputError
 from webhook.diagnosis.web.playground.added import AddedLines
 from webhook.diagnosis.web.playground.causes import ANNOTATED, Causes, InjectionCause
+from webhook.diagnosis.web.playground.places import locate, locate_problem, locate_warning
 from webhook.diagnosis.web.playground.review import (
     ReviewResult,
     SendReview,
@@ -34,12 +35,6 @@ from webhook.inject.workloads import KubeObject, iter_objects, value_at, with_va
 MANIFEST, POLICY = "workload", "policy"
 _NEXT_JSON = re.compile(r"(?<=\})(\s*\n)(?=\{)")
 """Matches between two JSON documents, which need no `---`. A separator on the same line keeps the line numbers."""
-
-
-_STEP = re.compile(r"\[([^\]]*)\]|([^.\[\]]+)")
-"""A step in a field path such as `spec.containers[redis].args`."""
-
-_WORD = re.compile(r"[\w./-]*\w")
 
 
 @dataclass(frozen=True, slots=True)
@@ -180,10 +175,10 @@ class _Reviewer:
             if not item.kind:
                 self._mark(root, "error", "this is not a Kubernetes object: it has no kind")
             elif refused := check_field_types(item):
-                self._add_result(refused, item, _locate(root, item.path)[1])
+                self._add_result(refused, item, locate(root, item.path)[1])
             elif item.template_path is None:
                 self._result.said.append(created_line(item))
-            elif (template := self._review_workload(item, _locate(root, item.path)[1])) is not None:
+            elif (template := self._review_workload(item, locate(root, item.path)[1])) is not None:
                 templates.append((item, template))
         new = with_values(
             value, (((*item.path, *(item.template_path or ())), template) for item, template in templates)
@@ -210,10 +205,10 @@ class _Reviewer:
     def _add_result(self, reviewed: ReviewResult, item: KubeObject, node: Node) -> None:
         result = self._result
         for where, text in reviewed.problems:
-            place, message = _locate_problem(node, where, text)
+            place, message = locate_problem(node, where, text)
             self._mark(place, "error", message)
         for text in reviewed.warnings:
-            self._mark(_locate_warning(node, item.template_path or (), text), "warning", text)
+            self._mark(locate_warning(node, item.template_path or (), text), "warning", text)
         result.said += reviewed.kubectl_lines
         result.pods.append(reviewed.summary)
         result.reviews += len(reviewed.review_seconds)
@@ -233,9 +228,9 @@ class _Reviewer:
             if (spec := inject(received, context).spec) is None:
                 continue
             causes = Causes(spec)
-            annotations = _locate(root, (*path, "metadata", "annotations"))[1]
+            annotations = locate(root, (*path, "metadata", "annotations"))[1]
             places = {key.value: key.line + 1 for key, _ in annotations.pairs}
-            for added in lines.added(item.template, _locate(new, path)[1]):
+            for added in lines.added(item.template, locate(new, path)[1]):
                 cause = causes.explain(added)
                 annotation_line = places.get(PREFIX + cause.option, 0) if cause.source == ANNOTATED else 0
                 piece = Piece(lines_above + added.first + 1, lines_above + added.last + 1, cause, annotation_line)
@@ -244,58 +239,3 @@ class _Reviewer:
 
     def _mark(self, node: Node, level: str, text: str) -> None:
         self._result.marks.append(Mark(MANIFEST, node.line + 1, node.column + 1, level, text))
-
-
-def _field_steps(field: str) -> list[str]:
-    """Return the steps of a field path in a message."""
-    return [inside or plain for inside, plain in _STEP.findall(field)]
-
-
-def _locate(root: Node, path: Sequence[str | int]) -> tuple[Node, Node]:
-    """Return the key or item at a path and its value, or those closest to it."""
-    mark = value = root
-    for step in path:
-        match = _child(value.target or value, step)
-        if match is None:
-            break
-        mark, value = match
-    return mark, value.target or value
-
-
-def _locate_problem(workload: Node, field: str, text: str) -> tuple[Node, str]:
-    """Return the place of a problem with a field, and its text. If the field does not exist, the text names it."""
-    steps = _field_steps(field)
-    mark, value = _locate(workload, steps)
-    if steps and _locate(workload, steps[:-1])[0] is mark:
-        return mark, f"{steps[-1]}: {text}"
-    is_below = value.kind == "scalar" and value.value is not None and value.line > mark.line
-    return value if is_below else mark, text
-
-
-def _locate_warning(workload: Node, template: Sequence[str | int], text: str) -> Node:
-    """Return the annotation or field that a warning mentions, or else the annotations of the pod template."""
-    keys = {str(key.value): key for key in _keys(workload)}
-    for word in _WORD.findall(text):
-        if match := keys.get(PREFIX + word) or keys.get(word):
-            return match
-    return _locate(workload, [*template, "metadata", "annotations"])[0]
-
-
-def _child(parent: Node, step: str | int) -> tuple[Node, Node] | None:
-    """Return the entry with this key, index or name."""
-    if parent.kind == "mapping":
-        return next((pair for pair in parent.pairs if pair[0].value == step), None)
-    matches = (item for index, item in enumerate(parent.items) if step in (index, str(index), _name(item)))
-    return next(((item, item) for item in matches), None)
-
-
-def _name(item: Node) -> Any:
-    return next((value.value for key, value in (item.target or item).pairs if key.value == "name"), None)
-
-
-def _keys(node: Node) -> Iterator[Node]:
-    for key, value in node.pairs:
-        yield key
-        yield from _keys(value)
-    for item in node.items:
-        yield from _keys(item)

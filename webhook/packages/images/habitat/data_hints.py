@@ -7,7 +7,7 @@ import re
 from collections.abc import Mapping
 from itertools import pairwise
 
-from webhook.common.plans.catalog import MEMBERS_VARIABLE
+from webhook.common.plans.members import MEMBERS_VARIABLE
 from webhook.packages.images.habitat.ports import split_words
 
 _VAR_PATH = re.compile(

@@ -1,13 +1,11 @@
-"""Find the package that `hab pkg build` produced, and the packages and keys of a local `hab`.
+"""Find the package that `hab pkg build` has produced.
 
 A build writes its .hart file and a report, `last_build.env`, into the `results` folder. It creates `pre_build.env` when
 it starts, and removes that file when it succeeds (habitat-sh/habitat,
 components/plan-build/bin/hab-plan-build-linux.sh).
 """
 
-import os
 import re
-from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -15,10 +13,8 @@ from webhook.common.manifests.encoding import read_text
 from webhook.common.text import list_names, quote_value
 from webhook.packages.images.habitat.defaults import TARGETS
 from webhook.packages.images.habitat.errors import PackageError
-from webhook.packages.images.habitat.hab_settings import hab_roots
 from webhook.packages.images.habitat.hart import Hart
 from webhook.packages.images.habitat.ident import Ident
-from webhook.packages.images.habitat.local_folder import LocalFolder
 
 _REPORT = "last_build.env"
 _RELEASE = re.compile(r"-([0-9]{14})-")
@@ -97,21 +93,3 @@ def _latest_build_in(folder: Path) -> tuple[Path, str]:
         )
     names = list_names([file.name for file in damaged])
     return builds[-1][1], f"{names} cannot be read, so a later build in {folder} is used" if damaged else ""
-
-
-# Find the package cache and the public keys of a local `hab` installation.
-#
-# `hab` uses /hab when it runs as root, and ~/.hab otherwise (habitat-sh/habitat, components/core/src/fs.rs). Both are
-# searched, because users often build with sudo. The Studio mounts the same cache, or ARTIFACT_PATH
-# (components/hab/src/command/studio).
-
-
-def hab_cache() -> LocalFolder:
-    """Return the packages and public keys in the caches of `hab`."""
-    overrides = [Path(path) for name in ("HAB_CACHE_KEY_PATH", "ARTIFACT_PATH") if (path := os.environ.get(name))]
-    caches = [root / "cache" for root in hab_roots()]
-    files: list[Path] = []
-    for folder in (*overrides, *(cache / part for cache in caches for part in ("keys", "artifacts"))):
-        with suppress(OSError):
-            files += sorted(folder.iterdir())
-    return LocalFolder(", ".join(map(str, (*overrides, *caches))), files, is_cache=True)

@@ -5,14 +5,10 @@ The format follows the OCI image specification 1.1 (https://github.com/openconta
 
 import hashlib
 import json
-import shutil
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from tarfile import BLOCKSIZE, PAX_FORMAT, TarInfo
 from typing import Any, BinaryIO
-
-from webhook.common.objects.image_reference import ImageReference
 
 CONFIG = "application/vnd.oci.image.config.v1+json"
 LAYER = "application/vnd.oci.image.layer.v1.tar"
@@ -23,9 +19,6 @@ DOCKER_MANIFEST = "application/vnd.docker.distribution.manifest.v2+json"
 DOCKER_INDEX = "application/vnd.docker.distribution.manifest.list.v2+json"
 _DOCKER_CONFIG = "application/vnd.docker.container.image.v1+json"
 _DOCKER_LAYER = "application/vnd.docker.image.rootfs.diff.tar.gzip"
-
-
-_CHUNK_BYTES = 1 << 20
 
 
 def digest(content: bytes) -> str:
@@ -90,57 +83,3 @@ class Image:
     def _encode_manifest(self, media_type: str, config_type: str, layers: Sequence[Mapping[str, Any]]) -> bytes:
         config = descriptor(config_type, self.configuration())
         return canonical_json({"schemaVersion": 2, "mediaType": media_type, "config": config, "layers": layers})
-
-
-# Write an image as an archive that `docker load`, `podman load`, `ctr images import`, and `skopeo` accept.
-#
-# The archive is an OCI image layout. It also has the `manifest.json` that Docker before version 25 requires, which
-# refers to the same files.
-
-
-def write_archive(image: Image, reference: str, output: BinaryIO) -> None:
-    """Write the archive to a file or a pipe. The same image and reference always produce the same bytes.
-
-    Raises OSError, also if the size of a layer file has changed.
-    """
-    # The headers are written directly, because a `tarfile` stream takes 14 seconds per GB.
-    files = _metadata_files(image, ImageReference.parse(reference).full_name)
-    output.writelines(_header(name, len(content)) + content + _padding(len(content)) for name, content in files)
-    for layer in {layer.digest: layer for layer in image.layers}.values():
-        output.write(_header(_blob_path(layer.digest), layer.size))
-        with layer.file.open("rb") as file:
-            shutil.copyfileobj(file, output, _CHUNK_BYTES)
-            if file.tell() != layer.size:
-                raise OSError(f"{layer.file} has changed: it has {file.tell()} bytes instead of {layer.size}")
-        output.write(_padding(layer.size))
-    output.write(bytes(2 * BLOCKSIZE))
-
-
-def _metadata_files(image: Image, name: str) -> Iterator[tuple[str, bytes]]:
-    manifest, config = image.manifest(), image.configuration()
-    # containerd and Docker read the first name, Podman and Skopeo the second.
-    names = {"io.containerd.image.name": name, "org.opencontainers.image.ref.name": name}
-    index_entry = descriptor(MANIFEST, manifest) | {"annotations": names}
-    layers = [_blob_path(layer.digest) for layer in image.layers]
-    yield "oci-layout", canonical_json({"imageLayoutVersion": "1.0.0"})
-    yield "index.json", canonical_json({"schemaVersion": 2, "manifests": [index_entry]})
-    yield (
-        "manifest.json",
-        canonical_json([{"Config": _blob_path(digest(config)), "RepoTags": [name], "Layers": layers}]),
-    )
-    yield _blob_path(digest(manifest)), manifest
-    yield _blob_path(digest(config)), config
-
-
-def _blob_path(digest: str) -> str:
-    return f"blobs/{digest.replace(':', '/')}"
-
-
-def _header(name: str, size: int) -> bytes:
-    entry = TarInfo(name)
-    entry.size = size
-    return entry.tobuf(PAX_FORMAT)
-
-
-def _padding(size: int) -> bytes:
-    return bytes(-size % BLOCKSIZE)

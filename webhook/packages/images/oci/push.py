@@ -5,7 +5,6 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from http import HTTPStatus
 from itertools import compress
-from typing import Any
 
 from webhook.common.objects.image_reference import TAG, ImageReference
 from webhook.common.text import quote_value
@@ -14,28 +13,24 @@ from webhook.packages.images.oci.errors import RegistryError, RejectedRequestErr
 from webhook.packages.images.oci.image import (
     DOCKER_MANIFEST,
     GZIP_LAYER,
-    INDEX,
     LAYER,
     MANIFEST,
     Image,
     Layer,
-    canonical_json,
     descriptor,
     digest,
 )
+from webhook.packages.images.oci.mounts import MountCache
+from webhook.packages.images.oci.referrers import attach_artifact
 from webhook.packages.images.oci.repository import Repository
 from webhook.packages.images.oci.sbom import SPDX, render_sbom
 from webhook.packages.images.oci.tags import Descriptor, Tag, platform_of, read_image, read_tag
-from webhook.packages.images.oci.upload import Blob, MountCache, upload_blob, upload_bytes
+from webhook.packages.images.oci.upload import Blob, upload_blob, upload_bytes
 from webhook.packages.images.parallel import map_in_parallel
 
 _MAX_PARALLEL_CHECKS = 16
 
 _MAX_PARALLEL_UPLOADS = 4
-
-
-_EMPTY = b"{}"
-_EMPTY_MEDIA_TYPE = "application/vnd.oci.empty.v1+json"
 
 
 class ImmutableTagError(RegistryError):
@@ -260,48 +255,7 @@ def _attach_sbom(image: Image, stored: Descriptor, tag: str, repository: Reposit
         return ""  # An empty SBOM would make scanners treat the image as empty.
     subject = {name: stored.get(name) for name in ("mediaType", "digest", "size")}
     try:
-        _attach_artifact(repository, subject, render_sbom(image, f"{repository.path}:{tag}"), SPDX, "sbom.spdx.json")
+        attach_artifact(repository, subject, render_sbom(image, f"{repository.path}:{tag}"), SPDX, "sbom.spdx.json")
     except RegistryError as error:
         return str(error)
     return ""
-
-
-# Attach an artifact to an image in a registry, so that scanners can find it.
-#
-# See https://github.com/opencontainers/distribution-spec/blob/v1.1.1/spec.md#pushing-manifests-with-subject
-
-
-def _attach_artifact(
-    repository: Repository, subject: Mapping[str, Any], document: bytes, media_type: str, file_name: str
-) -> None:
-    """Attach a document to the image whose manifest has the descriptor `subject`. Raises RegistryError."""
-    upload_bytes(repository, _EMPTY)
-    upload_bytes(repository, document)
-    layer = descriptor(media_type, document) | {"annotations": {"org.opencontainers.image.title": file_name}}
-    manifest = {
-        "schemaVersion": 2,
-        "mediaType": MANIFEST,
-        "artifactType": media_type,
-        "config": descriptor(_EMPTY_MEDIA_TYPE, _EMPTY),
-        "layers": [layer],
-        "subject": subject,
-    }
-    content = canonical_json(manifest)
-    response = repository.put_manifest(digest(content), content, MANIFEST)
-    if "OCI-Subject" not in response.headers:
-        _add_to_fallback_index(repository, subject, descriptor(MANIFEST, content) | {"artifactType": media_type})
-
-
-def _add_to_fallback_index(repository: Repository, subject: Mapping[str, Any], referrer: dict[str, Any]) -> None:
-    """Add an artifact to the index under the tag `sha256-…`, for registries without the referrers API."""
-    tag = str(subject["digest"]).replace(":", "-")
-    response = repository.get_manifest(tag, INDEX)
-    try:
-        referrers = list(response.json()["manifests"]) if response.status == HTTPStatus.OK else []
-    except ValueError, LookupError, TypeError:
-        raise RegistryError(
-            f"{repository.host} has {tag} in {repository.path}, which is not an image index; delete it"
-        ) from None
-    if referrer not in referrers:
-        index = {"schemaVersion": 2, "mediaType": INDEX, "manifests": [*referrers, referrer]}
-        repository.put_manifest(tag, canonical_json(index), INDEX)

@@ -11,18 +11,13 @@ The protocol is described in https://github.com/opencontainers/distribution-spec
 """
 
 import io
-import json
-from collections.abc import Callable, Iterable, Iterator
-from contextlib import suppress
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from functools import partial
 from http import HTTPStatus
-from pathlib import Path
-from tempfile import NamedTemporaryFile
 from typing import BinaryIO
-from urllib.parse import quote, urlencode, urlsplit
+from urllib.parse import urlencode, urlsplit
 
-from webhook.packages.images.cache import user_cache
 from webhook.packages.images.http import Response
 from webhook.packages.images.oci.errors import RegistryError, error_codes
 from webhook.packages.images.oci.image import digest
@@ -38,10 +33,6 @@ _PUT_REJECTED_STATUSES = frozenset({400, 404, 405, 411, 416, 501})
 _UPLOAD_LOST_CODES = frozenset({"BLOB_UPLOAD_INVALID", "BLOB_UPLOAD_UNKNOWN"})
 _MAX_RESTARTS = 2
 _STORED_STATUSES = (HTTPStatus.OK, HTTPStatus.CREATED, HTTPStatus.NO_CONTENT)
-
-
-_MAX_ENTRIES = 5000
-"""The maximum number of layers that are remembered for each registry. An entry takes about 100 bytes."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -238,35 +229,3 @@ class _Upload:
         self._repository.raise_if_stopped()
         self._advance(position - self._reported_position)
         self._reported_position = position
-
-
-# Remember which repository has each layer, so that a push to another repository can mount it without an upload.
-#
-# Registries have no API for this lookup. Docker and Podman keep a similar cache.
-
-
-class MountCache:
-    """The known layers of one registry. Read and write errors are ignored, because the cache only saves time."""
-
-    def __init__(self, registry: str) -> None:
-        self._file = user_cache() / "registries" / f"{quote(registry, safe='')}.json"
-
-    def read(self) -> dict[str, str]:
-        """Return the repository that has each layer, by digest."""
-        with suppress(OSError, ValueError):
-            content = json.loads(self._file.read_bytes())
-            if isinstance(content, dict):
-                return {digest: name for digest, name in content.items() if isinstance(name, str)}
-        return {}
-
-    def add(self, digests: Iterable[str], repository: str) -> None:
-        repositories = self.read()
-        for layer in digests:
-            repositories.pop(layer, None)
-            repositories[layer] = repository  # The newest entry goes last.
-        kept = dict(list(repositories.items())[-_MAX_ENTRIES:])
-        with suppress(OSError):
-            self._file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-            with NamedTemporaryFile("w", dir=self._file.parent, delete=False) as file:
-                json.dump(kept, file)
-            Path(file.name).replace(self._file)

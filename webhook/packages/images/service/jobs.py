@@ -1,4 +1,4 @@
-"""Queue image builds, run them one at a time, and remember their results."""
+"""Run the requested image builds one at a time. A result is remembered for later requests."""
 
 import socket
 import threading
@@ -8,11 +8,10 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from http import HTTPStatus
-from typing import Literal
 
 from webhook.common.runtime.backoff import backoff
 from webhook.common.runtime.log import Log, format_stack
-from webhook.common.runtime.metrics import MetricsRegistry
+from webhook.packages.images.service.metrics import BuildResult, ImageBuilderMetrics
 from webhook.packages.images.service.request import ImageRequest
 from webhook.packages.images.service.worker import BUILD_ERRORS, RequestDeniedError
 
@@ -31,15 +30,6 @@ JobStatus = tuple[HTTPStatus, str]
 OK means that the registry has the image, and ACCEPTED that the build is queued or running. For any other status, the
 message explains why there is no image.
 """
-
-
-_Result = Literal["made", "present", "failed", "refused"]
-_RESULTS: dict[_Result, str] = {
-    "made": "The image was built and pushed.",
-    "present": "The registry already had the image.",
-    "failed": "The image could not be built or pushed. The build is retried later.",
-    "refused": "The settings do not allow the image.",
-}
 
 
 @dataclass(slots=True)
@@ -112,7 +102,7 @@ class BuildQueue:
 
     def _run_job(self, request: ImageRequest, job: _Job) -> None:
         started, problem = time.monotonic(), ""
-        result: _Result
+        result: BuildResult
         try:
             result = "made" if self._build(request) else "present"
         except BUILD_ERRORS as error:
@@ -149,11 +139,3 @@ class BuildQueue:
 
 def _format_time(seconds_from_now: float = 0.0) -> str:
     return f"{datetime.now(UTC) + timedelta(seconds=seconds_from_now):%H:%M:%S} UTC"
-
-
-class ImageBuilderMetrics:
-    def __init__(self) -> None:
-        self.exposition = MetricsRegistry()
-        images = self.exposition.counter("images", "Requested images, by result.", result=_RESULTS)
-        self.images = {result: images.labels(result) for result in _RESULTS}
-        self.waiting = self.exposition.gauge("images_waiting", "Images that are queued for a build.")

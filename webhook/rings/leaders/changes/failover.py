@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from webhook.rings.leaders import rules, timings
 from webhook.rings.leaders.changes import appointment
-from webhook.rings.leaders.data import in_sync, losses, order, replication
+from webhook.rings.leaders.data import comparison, in_sync, losses, order, replication
 from webhook.rings.leaders.evidence.group import Group
 from webhook.rings.leaders.evidence.member import Member
 from webhook.rings.leaders.record import NO_RECORD, Obstacle, Record
@@ -92,8 +92,8 @@ def replace_leader(group: Group, state: GroupState, failure: Failure) -> tuple[G
     if not with_majority:
         return state, Obstacle.NO_MAJORITY
 
-    state = order.with_comparison(group, state, with_majority)
-    if order.is_comparing(group, state, failure.since):
+    state = comparison.with_comparison(group, state, with_majority)
+    if comparison.is_comparing(group, state, failure.since):
         return state, Obstacle.COMPARING
 
     complete = [member for member in with_majority if rules.has_every_acknowledged_write(group, state.record, member)]

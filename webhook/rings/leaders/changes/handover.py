@@ -18,7 +18,7 @@ from dataclasses import replace
 from webhook.rings.leaders import rules, timings
 from webhook.rings.leaders.changes import appointment, succession
 from webhook.rings.leaders.changes.succession import RunningLeader
-from webhook.rings.leaders.data import order, replication
+from webhook.rings.leaders.data import comparison, replication
 from webhook.rings.leaders.evidence.group import Group
 from webhook.rings.leaders.evidence.member import Member
 from webhook.rings.leaders.record import Phase
@@ -59,7 +59,7 @@ def _continue(running: RunningLeader, handover: Handover) -> GroupState:
 def _observing(running: RunningLeader, handover: Handover, successor: Member) -> Handover:
     """Return the handover with what this round shows: the leader's label and role, and the successor's progress."""
     now, leader = running.group.now, running.member
-    if order.advancement(running.state, successor) < order.advancement(running.state, leader):
+    if comparison.advancement(running.state, successor) < comparison.advancement(running.state, leader):
         handover = replace(handover, waits_until=min(now + timings.POLL, handover.catch_up_by))
     has_stepped_down = rules.has_stepped_down(running.group, leader, handover.notified_at)
     stepped_down_at = (handover.stepped_down_at or now) if has_stepped_down else None
@@ -75,7 +75,7 @@ def _may_appoint(running: RunningLeader, handover: Handover, successor: Member) 
         return False
     if successor is group.forced:
         return True
-    has_positions = order.has_current_positions(group, handover.stepped_down_at)
+    has_positions = comparison.has_current_positions(group, handover.stepped_down_at)
     fetches = replication.of(record).fetches_from_all(group, record, successor)
     return (has_positions or fetches) and rules.has_every_acknowledged_write(group, record, successor)
 

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from webhook.rings.leaders import rules, timings
 from webhook.rings.leaders.changes import appointment
-from webhook.rings.leaders.data import first_record, in_sync, losses, replication
+from webhook.rings.leaders.data import first_record, in_sync, lag, losses, replication
 from webhook.rings.leaders.evidence.group import Group
 from webhook.rings.leaders.evidence.member import Member
 from webhook.rings.leaders.record import NO_RECORD, Record
@@ -65,8 +65,8 @@ def with_followers(group: Group, state: GroupState, leader: Member | None) -> Gr
     record = in_sync.with_ready_members(group, record, leader, readiness)
     if leader.report is None and not leader.is_down:  # One lost probe must neither restart the times nor end them.
         return replace(state, record=record, readiness=readiness)
-    lagging = losses.lagging(group, record, leader, state.lagging_since)
-    record = losses.without_lagging(group, record, leader, lagging)
+    lagging = lag.lagging(group, record, leader, state.lagging_since)
+    record = lag.without_lagging(group, record, leader, lagging)
     lagging = {copy.uid: lagging[copy.uid] for copy in record.in_sync if copy.uid in lagging}
     return replace(state, record=record, readiness=readiness, lagging_since=lagging)
 

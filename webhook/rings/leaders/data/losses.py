@@ -1,7 +1,6 @@
-"""Remove the copies that miss writes, or that a crash or a wrong leader has erased. Record lost data (rule 5)."""
+"""Record the data that a crash or a wrong leader has erased (rule 5)."""
 
-import math
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 
 from webhook.rings.leaders import timings
@@ -208,7 +207,7 @@ def only(group: Group, record: Record, member: Member) -> Record:
 
 def _distrusting(record: Record, copies: Sequence[Copy]) -> Record:
     """Return a record in which copies that may be erased are behind. Those without a claim come last."""
-    return _move_behind(record, copies, (c if c.claim else replace(c, since=0, epoch=0) for c in copies))
+    return move_behind(record, copies, (c if c.claim else replace(c, since=0, epoch=0) for c in copies))
 
 
 def _as_unverified(before: Record, after: Record) -> Record:
@@ -222,64 +221,7 @@ def _after_loss(group: Group, record: Record, in_sync: tuple[Copy, ...], behind:
     )
 
 
-# Take the copies that miss writes out of sync.
-#
-# A follower falls behind if it is not Ready or the leader does not reach it, *while the leader serves*. So a follower
-# that stops being Ready because the leader has failed stays in sync.
-#
-# That takes up to `timings.ISOLATION`, about 13 s, plus the time until Kubernetes reports the pod as not Ready. If the
-# leader fails meanwhile, the follower can succeed it, and no loss is reported. A synchronous group can wait longer,
-# because its positions show which follower has the last write.
-
-
-def lagging(group: Group, record: Record, leader: Member, before: Mapping[str, float]) -> dict[str, float]:
-    """Return since when each copy in sync has missed writes, by pod uid. `before` is the result of the last round.
-
-    A copy begins to miss writes only while the leader serves. A pause of the leader does not make up for them.
-    """
-    result, kind = {}, replication.of(record)
-    for copy in record.in_sync:
-        member = group.holder(copy)
-        if member is leader or not (leader.serves or copy.uid in before):
-            continue
-        if member is None or member is not group.running(copy) or member.has_wrong_role:
-            result[copy.uid] = before.get(copy.uid, group.now) if kind.awaits_ended_copies else -math.inf
-        elif (not member.is_ready or not _is_reached(member, leader)) and not kind.confirms_writes(
-            record, copy, member
-        ):
-            result[copy.uid] = before.get(copy.uid, min(group.now, member.unreachable_since or group.now))
-    return result
-
-
-def _is_reached(member: Member, leader: Member) -> bool:
-    """Return whether a leader reaches a member. If its restarted Supervisor cannot say, the last probe counts."""
-    return member.supervisor is not None if leader.health_of(member) is None else leader.reaches(member)
-
-
-def without_lagging(group: Group, record: Record, leader: Member, since: Mapping[str, float]) -> Record:
-    """Return the record without the copies that have missed writes for too long."""
-    kind = replication.of(record)
-    if not leader.serves or not kind.may_drop_copies(leader) or not copy_of(group, record.in_sync, leader):
-        return record
-    if overdue := _overdue(group, record, leader, since):
-        # With a later time, a copy on a deleted claim would pass for one on a new claim of the same name.
-        kept = [replace(copy, since=group.now // 1) for copy in overdue if group.may_return(copy)]
-        record = kind.with_min_position(_move_behind(record, overdue, kept), leader)
-    return replace(record, behind=tuple(filter(group.may_return, record.behind)))
-
-
-def _overdue(group: Group, record: Record, leader: Member, since: Mapping[str, float]) -> list[Copy]:
-    copies = [copy for copy in record.in_sync if copy.uid in since]
-    answering = [copy for copy in copies if (member := group.running(copy)) and member.supervisor]
-    limits = dict.fromkeys(copies, timings.LAG)
-    if leader.report and group.is_isolated(leader) and group.has_majority_of_followers:
-        limits |= dict.fromkeys(answering, math.inf)  # One of them is about to replace the leader.
-    elif 2 * len(answering) > group.size:
-        limits |= dict.fromkeys(answering, replication.of(record).majority_lag_seconds)
-    return [copy for copy in copies if group.now - since[copy.uid] >= limits[copy]]
-
-
-def _move_behind(record: Record, copies: Sequence[Copy], remains: Iterable[Copy]) -> Record:
+def move_behind(record: Record, copies: Sequence[Copy], remains: Iterable[Copy]) -> Record:
     """Return a record in which these copies are no longer in sync, and what remains of them is behind."""
     behind = order.newest_first([*remains, *record.behind])[:MAX_COPIES]
     return replace(record, in_sync=without(record.in_sync, copies), behind=behind)

@@ -1,4 +1,4 @@
-"""Set the label habitat.sh/leader on one pod of a group, and never on two. Plan the followers' labels, too.
+"""Set the label habitat.sh/leader on one pod of a group, and never on two.
 
 A write can depend on the version of the object that it changes, but not on other objects. So a controller that has lost
 its Lease could still label a second pod by a late write. To prevent this, an annotation of the ring's Service
@@ -12,30 +12,24 @@ names the pod of each group that may have the label. This is the group's *claim*
 A controller that labels another pod later takes the same steps, so it first removes the label from this pod.
 """
 
-from collections.abc import Collection, Generator, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Generator, Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, ClassVar, Literal
+from typing import Any
 
 import orjson
 
-from webhook.common.names.keys import SWITCHOVER, SWITCHOVER_REFUSED
 from webhook.common.objects.raw import mapping
 from webhook.inject.membership import FOLLOWER_LABEL, LEADER_LABEL
-from webhook.inject.patch import escape
-from webhook.rings.core.pods import DELETION_COST, LEADER_MANAGER, LEADS, UNKNOWN, RingPod
-from webhook.rings.leaders.evidence import status
+from webhook.rings.core.pods import DELETION_COST, LEADS, RingPod
 from webhook.rings.leaders.evidence.status import can_lead
 from webhook.rings.leaders.state import Leadership
-from webhook.rings.leaders.switchover import Refusal, forced
+from webhook.rings.leaders.switchover import forced
 
 _INVALIDATED = "false"
 """Step 2 sets the label to this value for a moment, which changes the version of the pod."""
 
 LEADER_COST = "1000"
 """A ReplicaSet that scales down deletes the pods with the lowest cost first. The default cost is 0."""
-
-
-FOLLOWS = "true"
 
 
 @dataclass(frozen=True, slots=True)
@@ -197,71 +191,3 @@ def parse_label_claims(text: str) -> dict[str, LabelClaim]:
 def claims_text(claims: Mapping[str, LabelClaim]) -> str:
     """Return the annotation's value."""
     return orjson.dumps(claims, option=orjson.OPT_SORT_KEYS).decode()
-
-
-@dataclass(frozen=True, slots=True)
-class FollowerChange:
-    """Set or remove the label habitat.sh/follower of a pod."""
-
-    pod: RingPod
-    follows: bool
-
-    kind: ClassVar[Literal["follower"]] = "follower"
-    manager: ClassVar[str] = LEADER_MANAGER
-
-    def operations(self) -> list[dict[str, Any]]:
-        """Return a JSON Patch that applies only to the pod with this uid."""
-        same_pod = {"op": "test", "path": "/metadata/uid", "value": self.pod.uid}
-        return [same_pod, *set_operations("labels", FOLLOWER_LABEL, FOLLOWS if self.follows else "")]
-
-
-@dataclass(frozen=True, slots=True)
-class SwitchoverResponse:
-    """Remove a request for a switchover from a pod. The refusal is None if the switchover has happened."""
-
-    pod: RingPod
-    refusal: Refusal | None
-
-    kind: ClassVar[Literal["switchover"]] = "switchover"
-    manager: ClassVar[str] = LEADER_MANAGER
-
-    def operations(self) -> list[dict[str, Any]]:
-        """Return a JSON Patch that applies only to the pod with this uid, and only while it has the same request."""
-        pod = self.pod
-        tests = [{"op": "test", "path": "/metadata/uid", "value": pod.uid}]
-        if pod.switchover != UNKNOWN:
-            tests.append(
-                {"op": "test", "path": f"/metadata/annotations/{escape(SWITCHOVER)}", "value": pod.switchover or ""}
-            )
-        refused = set_operations("annotations", SWITCHOVER_REFUSED, self.refusal.code if self.refusal else "")
-        return [*tests, *set_operations("annotations", SWITCHOVER, ""), *refused]
-
-
-def follower_changes(pods: Iterable[RingPod], leadership: Leadership) -> Iterator[FollowerChange]:
-    """Yield the changes that leave the label on the Ready members of a group that do not lead.
-
-    While the leader is not certain, no pod gains the label, and Ready pods keep it: reads continue during a failover.
-    """
-    for pod in pods:
-        may_follow = status.can_serve_reads(pod) and pod.uid not in leadership.dead and pod.uid != leadership.leader
-        if pod.follower_label and not may_follow:
-            yield FollowerChange(pod, follows=False)
-        elif may_follow and leadership.leader and pod.follower_label != FOLLOWS:
-            yield FollowerChange(pod, follows=True)
-
-
-def switchover_responses(pods: Iterable[RingPod], leadership: Leadership) -> Iterator[SwitchoverResponse]:
-    """Yield the responses to refused and completed requests."""
-    pods, change = list(pods), leadership.change
-    has_leader = any(pod.uid == leadership.leader and pod.leader_label for pod in pods)
-    for pod in pods:
-        if pod.switchover is None or pod.terminating_or_finished:
-            continue
-        if refusal := leadership.refusals.get((pod.uid, pod.switchover)):
-            yield SwitchoverResponse(pod, refusal)
-        elif pod.switchover == forced(pod.name):
-            if has_leader and pod.uid == leadership.leader:
-                yield SwitchoverResponse(pod, None)
-        elif has_leader and pod.uid != leadership.leader:
-            is_answered = change is not None and change.request == (pod.uid, pod.switchover)
-            yield SwitchoverResponse(pod, None if is_answered else Refusal.NOT_THE_LEADER)

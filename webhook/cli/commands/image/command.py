@@ -2,15 +2,15 @@
 
 import re
 import sys
-import threading
-from dataclasses import dataclass, fields
+from dataclasses import fields
 from pathlib import Path
 from typing import Any
 
 import click
 
-from webhook.cli.errors import interruptible
+from webhook.cli.commands.image.push import PushFlags, push_image, supervisor_of_tag
 from webhook.cli.group import Command
+from webhook.cli.interruption import interruptible
 from webhook.cli.options.builder import ENVIRONMENT_HELP, checked_as, checked_by
 from webhook.cli.options.common import parsed_by
 from webhook.cli.options.packages import (
@@ -23,38 +23,23 @@ from webhook.cli.options.packages import (
 )
 from webhook.cli.output.progress import progress
 from webhook.common.objects.image_reference import ImageReference, is_registry
-from webhook.common.runtime.errors import CommandError
 from webhook.common.runtime.files import replacing
 from webhook.common.runtime.terminal import echo, note, warn
 from webhook.common.text import PROGRAM, escape_controls, list_names, pluralize, quote_value
 from webhook.inject.annotations.kinds import CHANNEL
 from webhook.packages.images.building.build import (
-    ARCHITECTURES,
-    SUPERVISOR_LABEL,
     BuildOptions,
     build_image,
     release_tag,
 )
-from webhook.packages.images.building.supervisor_detection import detect_supervisor
 from webhook.packages.images.cache import temporary_layer_directory
 from webhook.packages.images.habitat.ident import Ident
 from webhook.packages.images.habitat.keys import PinnedKeys
 from webhook.packages.images.habitat.supervisors import SUPERVISORS, SupervisorChoice, SupervisorSelection
 from webhook.packages.images.habitat.unpack import SizeLimit
 from webhook.packages.images.naming import image_name, validate_image_name
-from webhook.packages.images.oci.connection import connect
-from webhook.packages.images.oci.errors import RegistryError
-from webhook.packages.images.oci.image import Image, write_archive
-from webhook.packages.images.oci.push import (
-    ImmutableTagError,
-    PushOptions,
-    PushResult,
-    parse_push_destination,
-    push_to,
-    read_existing_tag,
-)
-from webhook.packages.images.oci.repository import Repository
-from webhook.packages.images.oci.tags import read_image
+from webhook.packages.images.oci.archive import write_archive
+from webhook.packages.images.oci.image import Image
 
 _DESTINATION = re.compile(r"[A-Za-z0-9.:[\]_-]+(?:(?:/[A-Za-z0-9._-]+)+(?::[A-Za-z0-9_.-]+)?)?/?")
 
@@ -167,7 +152,7 @@ def image(
         raise click.UsageError("say where the image goes: --output FILE, --push REGISTRY, or both.")
     if output == "-" and sys.stdout.isatty():
         raise click.UsageError("an image is not text; write it to a file, or send it to another program.")
-    flags = _PushFlags(**{field.name: values.pop(field.name) for field in fields(_PushFlags)})
+    flags = PushFlags(**{field.name: values.pop(field.name) for field in fields(PushFlags)})
     download_limit, unpack_limit = (
         SizeLimit(int(max_size * 2**30), "raise --max-size if you trust it") for _ in range(2)
     )
@@ -183,7 +168,7 @@ def image(
         pushed_name = _image_name_for(destination, repository, ident) if destination else ""
         previous = None
         if destination and not choice:
-            previous = _supervisor_of_tag(pushed_name, sources.target, flags, layer_directory, unpack_limit.max_bytes)
+            previous = supervisor_of_tag(pushed_name, sources.target, flags, layer_directory, unpack_limit.max_bytes)
         options = BuildOptions(
             layer_directory, unpack_limit, choice, progress, _report_supervisor, previous, base_channel
         )
@@ -197,7 +182,7 @@ def image(
             state = "the archive is complete"
         if destination:
             state = f"{pushed_name} has either its earlier image or the new one; run the command again"
-            _push_image(built, pushed_name, flags, layer_directory, err=output == "-")
+            push_image(built, pushed_name, flags, layer_directory, err=output == "-")
 
 
 def _image_name_for(destination: str, repository: str, ident: Ident) -> str:
@@ -228,92 +213,3 @@ def _write_archive(built: Image, name: str, output: str) -> None:
             write_archive(built, name, file)
     megabytes = sum(layer.size for layer in built.layers) / 1e6
     echo(f"{name}: {pluralize(len(built.layers), 'layer')}, {megabytes:.0f} MB", err=output == "-")
-
-
-@dataclass(frozen=True, slots=True)
-class _PushFlags:
-    """The command-line flags that control a push."""
-
-    plain_http: bool
-    keep_existing: bool
-    recompress: bool
-    token_service: str
-
-
-def _supervisor_of_tag(
-    name: str, target: str, flags: _PushFlags, temporary_directory: Path, max_bytes: int
-) -> SupervisorChoice | None:
-    """Return the Supervisor of the image that a tag has, or None if it is unknown. Raises CommandError.
-
-    If the tag has no image for this platform, that for another one counts, because the pods share a ring.
-    """
-    try:
-        reference = parse_push_destination(name)
-        repository = _connect(reference, flags)
-        tag = read_existing_tag(repository, reference.tag, is_required=False)
-        if not tag or not tag.entries:
-            return None
-        image = read_image(repository, tag.entry(ARCHITECTURES[target]) or tag.entries[0])
-        supervisor = detect_supervisor(repository, image, temporary_directory, max_bytes)
-    except RegistryError as error:
-        raise CommandError(str(error)) from None
-    return SupervisorChoice(supervisor, f"the image {name} has it already") if supervisor else None
-
-
-def _connect(reference: ImageReference, flags: _PushFlags) -> Repository:
-    return connect(reference, threading.Event(), plain_http=flags.plain_http, token_service=flags.token_service)
-
-
-def _push_image(image: Image, name: str, flags: _PushFlags, temporary_directory: Path, *, err: bool) -> None:
-    """Push an image, and print the result, on standard error if `err` is set. Raises CommandError."""
-    try:
-        reference = parse_push_destination(name)
-        repository = _connect(reference, flags)
-        try:
-            with progress("Pushing", sum(layer.size for layer in image.layers)) as advance:
-                options = PushOptions(flags.keep_existing, flags.recompress, advance)
-                result = push_to(repository, image, reference.tag, options)
-        except ImmutableTagError as error:
-            _check_existing_image(repository, image, error, temporary_directory)
-            note(f"{error}; its image has the same release and the same major version of the Supervisor")
-            result = PushResult(len(image.layers), 0, "", kept=True)
-    except RegistryError as error:
-        raise CommandError(str(error)) from None
-    _print_result(name, result, err=err)
-
-
-def _check_existing_image(
-    repository: Repository, image: Image, error: ImmutableTagError, temporary_directory: Path
-) -> None:
-    """Raise RegistryError unless the image under an immutable tag runs the same package in the same way."""
-    advice = "delete the tag, or name another one with --push HOST/PATH:TAG"
-    if error.entry is None:
-        raise RegistryError(f"{error}, and it has no image for {image.config['architecture']}; {advice}")
-    remote = read_image(repository, error.entry)
-    if image.layers[-1].diff_id not in remote.diff_ids:
-        raise RegistryError(f"{error}, and its image has other content; {advice}")
-    supervisor = detect_supervisor(
-        repository, remote, temporary_directory, sum(layer.uncompressed_size for layer in image.layers)
-    )
-    if supervisor is None or supervisor.version != image.config["config"]["Labels"][SUPERVISOR_LABEL]:
-        raise RegistryError(f"{error}, and its image has another Supervisor; {advice}")
-
-
-def _print_result(name: str, result: PushResult, *, err: bool) -> None:
-    present = f"{result.present} {'was' if result.present == 1 else 'were'} there"
-    outcome = "the existing image was kept" if result.kept else f"{pluralize(result.layers, 'layer')}, {present}"
-    echo(f"{name}: {outcome}", err=err)
-    if result.replaced:
-        note(
-            f"the tag had another image, {result.replaced}, which was replaced. Nodes that have pulled it keep using "
-            "it. To leave existing tags as they are, add --keep-existing"
-        )
-    if result.platforms:
-        note(f"the tag now has images for {' and '.join(result.platforms)}")
-    if result.uncompressed:
-        note(
-            f"the image uses {pluralize(result.uncompressed, 'uncompressed layer')} that the repository already had. "
-            "For smaller pulls, add --recompress once"
-        )
-    if result.sbom_problem:
-        note(f"the image has no list of its packages: {result.sbom_problem}")

@@ -1,0 +1,1 @@
+"""`habitat-webhook image`: `command` builds the image, and `push` sends it to a registry."""

@@ -1,0 +1,95 @@
+"""Describe one pod for the dashboard."""
+
+from collections import Counter
+from collections.abc import Sequence
+from typing import Any
+
+from webhook.common.commands import Quoted, command
+from webhook.common.findings.model import Finding, Severity, Trait
+from webhook.diagnosis.status.report import PodState, PodStatus
+from webhook.diagnosis.status.startup import UnreadyContainer
+from webhook.rings.core.pods import RingPod, full_name
+
+_DESCRIPTIONS = {
+    PodState.RUNNING: "The pod is Ready.",
+    PodState.RESTARTING: "Its Supervisor has exited, and is being restarted.",
+    PodState.STARTING: "Its Supervisor has not started yet.",
+    PodState.WAITS_FOR_KEY: "The pod is waiting for the Secret with the ring key.",
+    PodState.TERMINATING: "The pod is terminating, or has finished.",
+    PodState.NOT_INJECTED: "The pod has the label of the ring, but was not injected.",
+    PodState.NODE_LOST: "The pod's node does not answer.",
+}
+_UNREADY_DESCRIPTION = "Its Supervisor is running, but the pod is not Ready."
+_NO_KNOWN_PROBLEM = "No problem is known. A new pod needs a few seconds."
+
+_UNREADY = "not ready"
+"""The state of a pod that is not Ready although its Supervisor runs."""
+
+_MAX_LABEL_LENGTH = 9
+
+
+def member_json(status: PodStatus, findings: Sequence[Finding]) -> dict[str, Any]:
+    """Return what the page shows of a pod, given the findings that name it."""
+    pod = status.pod
+    errors = [finding for finding in findings if finding.kind.severity is Severity.ERROR]
+    unready = state_of(status) == _UNREADY
+    waits = unready or status.state in (PodState.RESTARTING, PodState.STARTING, PodState.WAITS_FOR_KEY)
+    sentences = [
+        _UNREADY_DESCRIPTION if unready else _DESCRIPTIONS[status.state],
+        *([_NO_KNOWN_PROBLEM] if waits and not findings else []),
+    ]
+    return {
+        "id": full_name(pod),
+        "look": "going"
+        if status.state is PodState.TERMINATING
+        else "error"
+        if errors
+        else "waiting"
+        if waits
+        else "ready",
+        "state": state_of(status),
+        "follows": status.role == "follower",
+        "said": " ".join(sentences),
+        "findings": [finding.kind.code for finding in findings],
+        "since": pod.created,
+        "address": pod.address,
+        "node": pod.node,
+    }
+
+
+def state_of(status: PodStatus) -> str:
+    """Return the state in one or two words."""
+    return _UNREADY if status.state is PodState.RUNNING and not status.pod.ready else status.state.value
+
+
+def next_command(
+    status: PodStatus, findings: Sequence[Finding], container: UnreadyContainer | None, program: str
+) -> str:
+    """Return the command that shows more about a pod. `container` is None if the pod is Ready."""
+    pod = status.pod
+    if status.state is PodState.NODE_LOST:
+        return command("kubectl describe node {}", pod.node)
+    if any(Trait.REPAIRED in finding.kind.traits for finding in findings):
+        return f"{program} check"
+    if status.state is PodState.NOT_INJECTED:
+        return command("{} explain {} -n {}", Quoted(program), f"pod/{pod.name}", pod.namespace)
+    if status.state is PodState.WAITS_FOR_KEY and pod.ring:
+        return command("kubectl describe service {} -n {}", pod.ring.service, pod.ring.namespace)
+    started = pod.running_since is not None or pod.has_started
+    if status.state is PodState.TERMINATING or not started or (container and container.blocked):
+        return command("kubectl describe pod {} -n {}", pod.name, pod.namespace)
+    logs = command("kubectl logs {} -n {}", pod.name, pod.namespace)
+    if container is None:
+        return f"{logs} --tail=50"
+    previous = " --previous" if status.state is PodState.RESTARTING and container.restarts else ""
+    return command("{} -c {} --tail=50", logs, container.name) + previous
+
+
+def short_labels(pods: Sequence[RingPod]) -> list[str]:
+    """Return a short name for each pod of a group: its last part, if that is unique."""
+    suffixes = [pod.name.rpartition("-")[2] for pod in pods]
+    count = Counter(suffixes)
+    return [
+        pod.name if len(pod.name) <= _MAX_LABEL_LENGTH or count[suffix] > 1 else f"…{suffix}"
+        for pod, suffix in zip(pods, suffixes, strict=True)
+    ]
