@@ -143,7 +143,8 @@ def test_doctor_finds_no_error_in_the_pods_that_a_release_has_injected(release):
         examiner.examine_pod(pod | {"metadata": pod["metadata"] | {"name": name}})
     assert pods
     errors = {finding.subject for finding in examiner.findings if finding.kind.severity is Severity.ERROR}
-    assert errors == {"Pod/--certs in args", "Pod/--key in args"}, "only their gateways cannot be closed by default"
+    # Only these have a gateway that cannot be closed by default. Since 0.12.0, the webhook refuses them.
+    assert errors == {f"Pod/{name}" for name in ("--certs in args", "--key in args") if name in pods}
 
 
 @pytest.mark.parametrize("release", ARCHIVES)

@@ -3,17 +3,6 @@ the chart with the defaults:
   the API server: accepts them
   the images of Deployment habitat-webhook-controller: habitat-webhook
   the images of Deployment habitat-webhook: habitat-webhook
-the chart with docs/follow-a-channel.md, YAML block 2:
-  the exit code: '0'
-  the API server: accepts them
-  the images of Deployment habitat-webhook-controller: habitat-webhook
-  the images of Deployment habitat-webhook: habitat-webhook
-the chart with docs/follow-a-channel.md, YAML block 3:
-  the exit code: '0'
-  the API server: accepts them
-  the images of Deployment habitat-webhook-controller: habitat-webhook
-  the images of Deployment habitat-webhook-image-builder: habitat-webhook
-  the images of Deployment habitat-webhook: habitat-webhook
 the chart with docs/install.md, YAML block 1:
   the exit code: '0'
   the API server: accepts them
@@ -29,12 +18,23 @@ the chart with docs/install.md, YAML block 5:
   the API server: accepts them
   the images of Deployment habitat-webhook-controller: registry.example.com/platform/habitat-webhook
   the images of Deployment habitat-webhook: registry.example.com/platform/habitat-webhook
-the chart with docs/managed-clusters.md, YAML block 1:
+the chart with docs/releases.md, YAML block 2:
   the exit code: '0'
   the API server: accepts them
   the images of Deployment habitat-webhook-controller: habitat-webhook
   the images of Deployment habitat-webhook: habitat-webhook
-the chart with docs/rings.md, YAML block 5:
+the chart with docs/releases.md, YAML block 3:
+  the exit code: '0'
+  the API server: accepts them
+  the images of Deployment habitat-webhook-controller: habitat-webhook
+  the images of Deployment habitat-webhook-image-builder: habitat-webhook
+  the images of Deployment habitat-webhook: habitat-webhook
+the chart with docs/rings.md, YAML block 2:
+  the exit code: '0'
+  the API server: accepts them
+  the images of Deployment habitat-webhook-controller: habitat-webhook
+  the images of Deployment habitat-webhook: habitat-webhook
+the chart with docs/runbook.md, YAML block 1:
   the exit code: '0'
   the API server: accepts them
   the images of Deployment habitat-webhook-controller: habitat-webhook
@@ -54,6 +54,8 @@ convert -f habitats.yaml --license accept-no-persist:
 doctor:
   the exit code: '1'
 doctor --fix:
+  the exit code: '1'
+doctor --policy policy.yaml:
   the exit code: '1'
 image core/redis --key-fingerprint core=FINGERPRINT --output redis.tar (a new package):
   the exit code: '0'
@@ -295,11 +297,16 @@ inject manifests/ -R -n shop -o report --strict:
   the exit code: '1'
 inject manifests/ -R -n shop -o report --strict --ignore GraceTooShort:
   the exit code: '1'
-install --image habitat-webhook:0.11.0:
+install --image habitat-webhook:0.12.0:
   the exit code: '0'
   the API server: accepts them
-  the images of Deployment habitat-webhook-controller: habitat-webhook:0.11.0
-  the images of Deployment habitat-webhook: habitat-webhook:0.11.0
+  the images of Deployment habitat-webhook-controller: habitat-webhook:0.12.0
+  the images of Deployment habitat-webhook: habitat-webhook:0.12.0
+install --image registry.example.com/habitat-webhook:
+  the exit code: '0'
+  the API server: accepts them
+  the images of Deployment habitat-webhook-controller: registry.example.com/habitat-webhook
+  the images of Deployment habitat-webhook: registry.example.com/habitat-webhook
 install --image registry.example.com/habitat-webhook --policy policy.yaml:
   the exit code: '0'
   the API server: accepts them
@@ -320,10 +327,10 @@ install --image registry.example.com/platform/habitat-webhook:NEW-TAG --policy p
   the API server: accepts them
   the images of Deployment habitat-webhook-controller: registry.example.com/platform/habitat-webhook:NEW-TAG
   the images of Deployment habitat-webhook: registry.example.com/platform/habitat-webhook:NEW-TAG
-new core/redis --image registry.example.com --accept-license --config 'protected-mode = "no"':
+new core/redis --image registry.example.com --accept-license:
   the exit code: '0'
   the API server: accepts them
-  the images of Deployment redis: registry.example.com/core/redis:8.2.1-20261102120000
+  the images of StatefulSet redis: registry.example.com/core/redis:8.2.1-20261102120000
 new core/redis -n shop --image registry.example.com --topology leader --storage 1Gi --accept-license:
   the exit code: '0'
   the API server: accepts them
@@ -335,11 +342,11 @@ new core/redis -n shop --image registry.example.com --topology leader --storage 
 new core/redis -n shop --topology leader --accept-license:
   the exit code: '0'
   the API server: accepts them
-  the images of Deployment redis: core/redis:8.2.1-20261102120000
+  the images of StatefulSet redis: core/redis:8.2.1-20261102120000
 new results/ --image registry.example.com --accept-license:
   the exit code: '0'
   the API server: accepts them
-  the images of Deployment redis: registry.example.com/core/redis:8.2.1-20261102120000
+  the images of StatefulSet redis: registry.example.com/core/redis:8.2.1-20261102120000
 outdated manifests/ --recursive:
   the exit code: '1'
 outdated manifests/ --recursive --write:
@@ -363,6 +370,8 @@ status --namespace=shop:
 status -A:
   the exit code: '1'
 status -n shop:
+  the exit code: '1'
+status -n shop -o wide:
   the exit code: '1'
 uninject -:
   the exit code: '0'
