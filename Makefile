@@ -2,6 +2,7 @@
 # for the control plane, into the user's cache folder.
 #
 #   make test PYTHON=PATH           a Python that is not on the PATH
+#   make test-node NIGHTLY=1        also the tests that CI runs only at night
 #   make run ONCE=1                 the story in the terminal, and no page
 #   make test-cluster KUBERNETES=1.30    another release; testbed/controlplane/README.md lists them
 #   make cluster KUBECONFIG=FILE ADDRESS=IP    an existing cluster; IP is where its API server reaches this machine
@@ -19,6 +20,8 @@ GO_RUNTIME = GOGC=400 GOMAXPROCS=1
 unexport PYTHONDONTWRITEBYTECODE
 TESTS = $(BIN)/pytest -q
 PYTEST ?=
+NIGHTLY ?= 0
+UNLESS_NIGHTLY = $(if $(filter-out 0,$(NIGHTLY)),, and not nightly)
 # These folders test our own tools, and not the product.
 TESTBED_TESTS := tests/testbed tests/demo tests/bench
 PRODUCT_TESTS = $(TESTS) $(addprefix --ignore=,$(TESTBED_TESTS))
@@ -50,20 +53,20 @@ cluster: venv ## the same demo, but compile Kubernetes if necessary, or use an e
 
 test: venv ## lint, and every test of the product that needs neither a cluster nor Go (PYTEST='-k name' passes options on)
 	@$(MAKE) -s -j 2 $(LINTERS) tests/__pycache__
-	@$(PRODUCT_TESTS) -n $(WORKERS) -m 'not cluster and not go' $(PYTEST)
+	@$(PRODUCT_TESTS) -n $(WORKERS) -m 'not cluster and not go$(UNLESS_NIGHTLY)' $(PYTEST)
 
 # In a new checkout, compile the tests while mypy runs, instead of once in each worker. The real run reports any error.
 tests/__pycache__: | venv
 	@$(PRODUCT_TESTS) --collect-only >/dev/null 2>&1 || true
 
 test-cluster: venv ## the tests on a real API server, and those of the chart and the image
-	@$(GO_RUNTIME) $(PRODUCT_TESTS) -n $(JOBS) -m cluster $(PYTEST)
+	@$(GO_RUNTIME) $(PRODUCT_TESTS) -n $(JOBS) -m 'cluster$(UNLESS_NIGHTLY)' $(PYTEST)
 
 test-testbed: venv ## the tests of the testbed, the demo, and the benchmarks
-	@$(GO_RUNTIME) $(TESTS) -n $(JOBS) -m 'not go' -o testpaths='$(TESTBED_TESTS)' $(PYTEST)
+	@$(GO_RUNTIME) $(TESTS) -n $(JOBS) -m 'not go$(UNLESS_NIGHTLY)' -o testpaths='$(TESTBED_TESTS)' $(PYTEST)
 
-test-faults: venv ## the table of single failures, and random faults, in the model (HISTORIES=N SEED=N JOBS=N)
-	@nice -n $(or $(NICENESS),0) $(BIN)/python -m testbed.rings.failures --jobs $(JOBS)
+test-faults: venv ## the table of single failures, and random faults, in the model (HISTORIES=N SEED=N JOBS=N SAMPLE=1)
+	@nice -n $(or $(NICENESS),0) $(BIN)/python -m testbed.rings.failures --jobs $(JOBS) $(if $(filter-out 0,$(SAMPLE)),--sample)
 	@nice -n $(or $(NICENESS),0) \
 	  $(BIN)/python -m testbed.rings.faults --histories $(or $(HISTORIES),1000) --seed $(or $(SEED),0) --jobs $(JOBS)
 
@@ -72,9 +75,9 @@ test-mutations: venv ## small mistakes in the controller, which small tests and 
 	@$(BIN)/python -m testbed.rings.faults.mutations --jobs $(JOBS)
 
 test-go: venv ## the alert rules, and the tests that compile Go programs (fetches Go, and compiles promtool, if missing)
-	@GOGC=400 $(TESTS) -m go $(PYTEST)
+	@GOGC=400 $(TESTS) -m 'go$(UNLESS_NIGHTLY)' $(PYTEST)
 
-test-all: test test-cluster test-testbed test-go test-node test-faults test-windows ## all suites of CI, one after the other
+test-all: test test-cluster test-testbed test-go test-node test-faults ## all suites of CI, one after the other
 
 lint: venv ## ruff, mypy --strict, ShellCheck, the layers of the code, workflows, stale documentation
 	@$(MAKE) -s -j 2 $(LINTERS)
@@ -93,7 +96,7 @@ lint-style: venv
 # As with `make cluster`, an exported KUBECONFIG is ignored.
 test-node: venv ## the installation, injected pods, drains and a dead node on three real kubelets (root, or KUBECONFIG=FILE)
 	@$(GO_RUNTIME) $(BIN)/python -m testbed.node $(if $(filter command line,$(origin KUBECONFIG)),--kubeconfig '$(KUBECONFIG)') \
-	  -- -m 'not windows' $(PYTEST)
+	  -- -m 'not windows$(UNLESS_NIGHTLY)' $(PYTEST)
 
 test-windows: venv ## the command line under Wine beside that of Linux, on three real kubelets (root)
 	@$(BIN)/python -m testbed.windows.downloads

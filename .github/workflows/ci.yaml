@@ -1,5 +1,5 @@
 # Runs each suite of `make test-all` once, and builds, installs and runs what a release publishes.
-# matrices.yaml repeats the suites with other versions.
+# matrices.yaml adds the nightly tests, and other versions.
 name: ci
 
 on:
@@ -20,7 +20,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        suite: [test, test-cluster, test-testbed, test-go, test-node, test-faults, test-windows]
+        suite: [test, test-cluster, test-testbed, test-go, test-node, test-faults]
     runs-on: ubuntu-24.04
     timeout-minutes: 40
     permissions:

@@ -1,4 +1,4 @@
-# Tries the README's commands, the oldest supported Kubernetes, and each platform of the image.
+# Runs the nightly tests, and tries the README's commands, the oldest supported Kubernetes, and each platform of the image.
 name: matrices
 
 on:
@@ -32,10 +32,18 @@ jobs:
         run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       - run: make run ONCE=1
       - run: make test
+      - run: make test-faults HISTORIES=100
 
-  oldest-kubernetes:
+  nightly:
+    strategy:
+      fail-fast: false
+      matrix:
+        suite: [test, test-cluster, test-testbed, test-go, test-node, test-windows]
+        kubernetes: [""] # the default
+        include:
+          - { suite: test-cluster, kubernetes: "1.30" } # the oldest supported release
     runs-on: ubuntu-24.04
-    timeout-minutes: 40
+    timeout-minutes: 60
     permissions:
       contents: read
     steps:
@@ -45,10 +53,13 @@ jobs:
       - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
         with:
           python-version-file: .python-version
-      - run: sudo --preserve-env=HOME,SUITES,KUBERNETES PYTHON="$(.ci/python)" .ci/run
+      - name: Run the suite as root, which the tests on nodes need
+        run: |
+          sudo modprobe br_netfilter
+          sudo --preserve-env=HOME,SUITES,KUBERNETES NIGHTLY=1 PYTHON="$(.ci/python)" .ci/run
         env:
-          SUITES: test-cluster
-          KUBERNETES: "1.30"
+          SUITES: ${{ matrix.suite }}
+          KUBERNETES: ${{ matrix.kubernetes }}
 
   # The same build as in release.yaml. It starts the program on each platform.
   platforms:

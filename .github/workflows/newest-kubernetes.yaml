@@ -37,7 +37,7 @@ jobs:
           command -v containerd || sudo apt-get install -qq -y containerd runc
           sudo modprobe br_netfilter
       - name: Compile Kubernetes, and run the suite as root
-        run: sudo --preserve-env=HOME make "$SUITE" KUBERNETES="$KUBERNETES" PYTHON="$(.ci/python)"
+        run: sudo --preserve-env=HOME make "$SUITE" NIGHTLY=1 KUBERNETES="$KUBERNETES" PYTHON="$(.ci/python)"
       - if: failure()
         run: if [ -d build ]; then sudo chown -R "$USER" build; fi
       - name: Keep the logs of a failure

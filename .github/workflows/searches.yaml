@@ -22,7 +22,7 @@ jobs:
           - { name: known histories, arguments: test-faults HISTORIES=1000 }
           - { name: new histories, arguments: "test-faults HISTORIES=10000 SEED=${{ github.run_number }}0000" }
           - { name: mutations, arguments: test-mutations }
-          - { name: properties and seeds of the model, arguments: test HYPOTHESIS_PROFILE=thorough }
+          - { name: properties and seeds of the model, arguments: test NIGHTLY=1 HYPOTHESIS_PROFILE=thorough }
           - { name: sequences of rollouts, arguments: test-cluster HYPOTHESIS_PROFILE=thorough PYTEST=-krollout_sequences }
     runs-on: ubuntu-24.04
     timeout-minutes: 180

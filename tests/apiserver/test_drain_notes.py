@@ -16,7 +16,8 @@ class Group:
 
     def __init__(self, cluster, namespace, readiness, kind="StatefulSet", **annotations):
         self.cluster, self.namespace = cluster, namespace
-        self.kubectl("create", "secret", "generic", "habitat-ring-default-key")  # Otherwise, pods only wait for it.
+        key = {"metadata": {"name": "habitat-ring-default-key"}}  # Without it, the pods only wait.
+        cluster.administer("POST", f"/api/v1/namespaces/{namespace}/secrets", key)
         pod = template(**annotations)
         pod["metadata"]["labels"], pod["spec"]["nodeName"] = APP, f"absent-{namespace}"
         pod["spec"]["terminationGracePeriodSeconds"] = 1
@@ -28,15 +29,17 @@ class Group:
         injected = {"metadata": {key: pod["metadata"][key] for key in ("labels", "annotations")}, "spec": pod["spec"]}
         cluster.apply(json.dumps(workload | {"spec": spec | {"template": injected}}))
         self.set_readiness(readiness)
-        self.kubectl("label", "pod", self.names[0], "habitat.sh/leader=true")
+        self.patch_pod(self.names[0], {"metadata": {"labels": {"habitat.sh/leader": "true"}}})
 
     def set_readiness(self, readiness):
         self.cluster.wait("the pods", lambda: len(self.pods()) == len(readiness))
         self.names = sorted(self.pods())
         for name, is_ready in zip(self.names, readiness, strict=True):
             condition = {"type": "Ready", "status": str(is_ready), "lastTransitionTime": LONG_AGO}
-            status = json.dumps({"status": {"phase": "Running", "conditions": [condition]}})
-            self.kubectl("patch", "pod", name, "--subresource=status", "--type=merge", "-p", status)
+            self.patch_pod(f"{name}/status", {"status": {"phase": "Running", "conditions": [condition]}})
+
+    def patch_pod(self, path, changes):
+        self.cluster.patch(f"/api/v1/namespaces/{self.namespace}/pods/{path}", changes)
 
     def kubectl(self, *arguments):
         self.cluster.kubectl("-n", self.namespace, *arguments)

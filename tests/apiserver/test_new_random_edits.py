@@ -25,6 +25,7 @@ from tests.apiserver.test_new_running import (  # noqa: F401 - two of them are f
     owner,
     pod_spec,
 )
+from tests.support.nightly import nightly
 
 SEEDS = range(int(os.environ.get("NEW_EDIT_SEEDS", "8")))
 COMMANDS = (LINES["web"], LINES["redis"], POSTGRESQL, (*LINES["redis"][:-1], "--replicas=3", "--restricted"))
@@ -240,7 +241,7 @@ def editor(tmp_path, monkeypatch):
     return script
 
 
-@pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.parametrize("seed", [seed if seed < len(COMMANDS) else nightly(seed) for seed in SEEDS])
 def test_same_line_loses_nothing_in_silence(owner, editor, seed):  # noqa: F811
     choice = random.Random(seed)
     line, pipe = COMMANDS[seed % len(COMMANDS)], choice.choice((CLIENT_SIDE, SERVER_SIDE))

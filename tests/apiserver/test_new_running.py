@@ -5,6 +5,7 @@ import json
 import os
 import re
 import shlex
+import tomllib
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -15,7 +16,9 @@ from testbed.compatibility.workloads import LINES, builder_for_lines
 from testbed.controlplane.client import Cluster
 from testbed.controlplane.config import write_kubeconfig
 from testbed.processes.command_line import error_message, inject, parse_yaml_stream, run
+from testbed.releases import LAST_RELEASE
 from testbed.servers.scripted import Request, scripted
+from tests.stored import load
 from webhook.common.manifests.substitution import DISABLED, MARKER
 
 CLIENT_SIDE, SERVER_SIDE = ("apply", "--openapi-patch=false"), ("apply", "--server-side", "--force-conflicts")
@@ -136,6 +139,56 @@ def test_stateful_set_that_was_deleted_without_its_pods_keeps_its_size(owner):
     owner.kubectl("delete", "statefulset", "redis", "--cascade=orphan")
     owner.kubectl("delete", "pod", "redis-3", "--force")  # Its claim stays, as after scaling down.
     assert owner.new(*LINES["redis"])[0]["spec"]["replicas"] == 3
+
+
+@pytest.mark.parametrize(("name", "flags"), [("redis", ()), ("postgresql13", ("--package-hooks",))])
+def test_stateful_set_that_was_deleted_without_its_pods_comes_back_the_same(owner, name, flags):
+    def in_force():
+        secrets = owner.cluster.get("secrets", "-n", owner.namespace)["items"]
+        return owner.read(documents[0])["spec"]["template"], [secret["data"] for secret in secrets]
+
+    spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    claim = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": f"data-{name}-0"}, "spec": spec}
+    owner.send([claim])  # Only a group that has data may still have the package's hooks.
+    owner.send(documents := owner.new(*LINES[name], "--assume-new", *flags))
+    owner.cluster.wait("a pod", lambda: owner.cluster.get("pods", "-n", owner.namespace)["items"])
+    before = in_force()
+    owner.kubectl("delete", "statefulset", name, "--cascade=orphan")
+    owner.send(owner.new(*LINES[name]))
+    assert in_force() == before
+
+
+def settings(owner, workload):
+    return owner.read(workload)["spec"]["template"]["metadata"]["annotations"].get("habitat.sh/config", "")
+
+
+def add_own_setting(owner, workload):
+    annotations = {"habitat.sh/config": f"timeout = 300\n{settings(owner, workload)}"}
+    patch = {"spec": {"template": {"metadata": {"annotations": annotations}}}}
+    owner.kubectl("patch", workload["kind"], workload["metadata"]["name"], "-p", json.dumps(patch))
+
+
+@pytest.mark.parametrize("way", [CLIENT_SIDE, SERVER_SIDE], ids=["client-side", "server-side"])
+def test_changed_line_changes_only_its_own_settings(owner, way):
+    *line, _ = LINES["web"]
+    owner.send(owner.new(*line, "--config=workers = 4", "--config=debug = true"), way)
+    owner.send(documents := owner.new(*line, "--config=workers = 4"), way)
+    add_own_setting(owner, documents[0])
+    for values in ({"workers": 4}, {"workers": 5}, {}):
+        owner.send(owner.new(*line, *(f"--config={key} = {value}" for key, value in values.items())), way)
+        assert tomllib.loads(settings(owner, documents[0])) == {"timeout": 300} | values
+
+
+@pytest.mark.parametrize("name", LINES)
+def test_edited_workload_of_the_last_release_keeps_its_settings(owner, name):
+    """tests/stored/test_new_again.py has all releases, and more edits."""
+    owner.send(documents := parse_yaml_stream(load(f"workloads/{LAST_RELEASE}.json.xz")[name]))
+    add_own_setting(owner, documents[0])
+    before = tomllib.loads(settings(owner, documents[0]))
+    result = owner.attempt(*LINES[name], "-n", owner.namespace)
+    assert "the manifest keeps" not in result.stderr
+    owner.send(parse_yaml_stream(result.stdout))
+    assert tomllib.loads(settings(owner, documents[0])) == before
 
 
 def follow(owner, note):

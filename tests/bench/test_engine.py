@@ -4,6 +4,8 @@ import json
 import subprocess
 import sys
 
+import pytest
+
 from bench.reviews import SIZES, reviews
 from testbed import ROOT
 from testbed.samples.reviews import review_in_process
@@ -16,6 +18,7 @@ def test_reviews_have_the_size_they_claim_and_are_injected() -> None:
             assert review_in_process(review.content).decision.reason == "Injected"
 
 
+@pytest.mark.nightly
 def test_quick_engine_benchmark_prints_one_table() -> None:
     command = [sys.executable, "-m", "bench", "--quick", "--only", "a", "-o", "json"]
     result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=120)

@@ -104,6 +104,7 @@ def test_scale_is_read_as_it_is_written() -> None:
             scale(wrong)
 
 
+@pytest.mark.nightly
 @pytest.mark.usefixtures("programs")
 def test_smallest_run_completes_all_phases(tmp_path: Path) -> None:
     measured = measure(Scale(40), tmp_path)

@@ -147,6 +147,7 @@ def test_another_cluster_needs_an_address_and_is_not_touched_without(tmp_path: P
     assert "Nothing was changed" in done.stderr
 
 
+@pytest.mark.nightly
 @pytest.mark.usefixtures("programs")
 def test_in_another_cluster_everything_has_gone_at_the_end(tmp_path: Path) -> None:
     with ControlPlane() as cluster:

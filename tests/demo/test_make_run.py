@@ -132,6 +132,7 @@ def test_proxy_keeps_the_address_of_the_service_in_a_rollout_of_web(run: Run) ->
     assert (uids("proxy.default"), uids("web.default") & providers) == (proxies, set())
 
 
+@pytest.mark.nightly("test_services_in_model.py::test_broken_release_stops_the_rollout_and_fails_no_request")
 def test_broken_release_stops_and_no_page_request_fails(run: Run) -> None:
     entry = perform(run, "broken-release")
     assert (entry["pages"] > 0, entry["pages_failed"]) == (True, 0)
@@ -140,6 +141,7 @@ def test_broken_release_stops_and_no_page_request_fails(run: Run) -> None:
     assert_tools_agree(run)
 
 
+@pytest.mark.nightly("test_switchover.py::test_switchover_reports_a_refusal_and_then_moves_the_leader")
 def test_switchover_moves_the_leader_and_loses_no_write(run: Run) -> None:
     former = leader(run)
     entry = perform(run, "switchover")
@@ -168,6 +170,7 @@ def test_double_click_kills_the_leader_once(run: Run) -> None:
     assert run.follow(is_idle)["traffic"][1]["failed"] > 0
 
 
+@pytest.mark.nightly("test_status_in_failures.py::test_split_is_reported_while_it_lasts_and_not_long_after")
 def test_cut_is_shown_while_it_lasts_and_the_ring_heals(run: Run) -> None:
     former = leader(run)
     entry_id = run.post("/live/action", action="cut-network")["entry"]
@@ -178,6 +181,7 @@ def test_cut_is_shown_while_it_lasts_and_the_ring_heals(run: Run) -> None:
     assert_tools_agree(run)
 
 
+@pytest.mark.nightly("test_make_run.py::test_once_begins_with_the_webhook_and_tells_the_story")
 def test_dead_node_loses_no_write_and_its_pause_is_explained(run: Run) -> None:
     former = leader(run)
     entry = perform(run, "turn-off-node")
@@ -190,6 +194,7 @@ def test_dead_node_loses_no_write_and_its_pause_is_explained(run: Run) -> None:
     assert_tools_agree(run)
 
 
+@pytest.mark.nightly("test_services_in_model.py::test_planned_operation_loses_no_write")
 @pytest.mark.parametrize("action", ["delete-pod", "drain-node", "roll-out"])
 def test_action_with_kubectl_leaves_a_healthy_scene(run: Run, action: str) -> None:
     assert perform(run, action)["command"].startswith("kubectl ")

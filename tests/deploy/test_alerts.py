@@ -11,6 +11,7 @@ import yaml
 from testbed.controlplane.programs import ensure_program
 from testbed.installation.chart import HelmError, template
 from testbed.installation.manifests import parse
+from tests.support.nightly import nightly
 from tools.docs.dashboard import queries
 from tools.docs.metrics_page import RULES, rules
 from webhook.common.runtime.metrics import PREFIX
@@ -167,7 +168,7 @@ def test_promtool_accepts_the_rules() -> None:
     promtool("check", "rules", "--lint=all", "--lint-fatal", str(RULES))
 
 
-@pytest.mark.parametrize("central", [False, True], ids=["one cluster", "two clusters"])
+@pytest.mark.parametrize("central", [False, nightly(True)], ids=["one cluster", "two clusters"])
 def test_alert_fires_at_what_it_names_and_at_nothing_else(central, check) -> None:
     assert [f"HabitatWebhook{name}" for name in ALERTS] == [rule["alert"] for rule in rules()]
     firing = (case(causes(name), {name, *ALSO_FIRING.get(name, ())}, central=central) for name in ALERTS)

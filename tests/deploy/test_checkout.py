@@ -78,6 +78,7 @@ def test_readme_shows_what_make_test_prints() -> None:
     assert shows(dict(transcript("../README.md"))["make test"], printed), printed
 
 
+@pytest.mark.nightly("test_checkout.py::test_wheel_from_an_sdist_has_the_examples_of_the_playground")
 @pytest.mark.cluster  # It downloads the dependencies.
 @pytest.mark.skipif(not shutil.which("pipx"), reason="pipx not found: apt-get install pipx")
 def test_pages_show_what_pipx_prints(tmp_path: Path) -> None:

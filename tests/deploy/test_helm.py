@@ -176,6 +176,7 @@ def test_list_that_would_lock_the_controller_out_is_refused_and_each_missing_bin
         check_roles(cluster, Severity.OK)
 
 
+@pytest.mark.nightly
 def test_rollback_to_a_list_with_a_namespace_that_is_gone_works_as_documented(release):
     cluster = release.cluster
     upgrade = partial(helm, "upgrade", "--install", RELEASE, str(CHART), *HELM_FLAGS, kubeconfig=cluster.kubeconfig)

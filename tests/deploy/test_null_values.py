@@ -60,6 +60,7 @@ def render(program, tmp_path):
     return render
 
 
+@pytest.mark.nightly("test_null_values.py::test_null_values_are_what_the_readme_says")
 def test_each_value_can_be_null_by_itself(tmp_path):
     def problem(name):
         others = {key: value for key, value in FEATURES.items() if not f"{key}.".startswith(f"{name}.")}

@@ -12,7 +12,7 @@ import yaml
 from testbed import ROOT
 from testbed.controlplane.build import kubernetes_source
 
-SUITES = ("test", "test-cluster", "test-testbed", "test-go", "test-node", "test-faults", "test-windows")
+SUITES = ("test", "test-cluster", "test-testbed", "test-go", "test-node", "test-faults")
 
 
 def steps(workflow: str) -> list[dict[str, Any]]:
@@ -96,3 +96,25 @@ def test_ci_runs_only_the_selected_suites(selected: str, code: int, expected: li
 def test_workflow_runs_each_suite_once() -> None:
     jobs = yaml.safe_load((ROOT / ".github" / "workflows" / "ci.yaml").read_text())["jobs"]
     assert [job["strategy"]["matrix"] for job in jobs.values() if "strategy" in job] == [{"suite": list(SUITES)}]
+
+
+def test_nightly_run_adds_the_tests_under_wine(tmp_path: Path) -> None:
+    _, targets = run_ci(tmp_path, NIGHTLY="1")
+    assert targets == sorted((*SUITES, "test-windows"))
+    job = yaml.safe_load((ROOT / ".github" / "workflows" / "matrices.yaml").read_text())["jobs"]["nightly"]
+    assert {*job["strategy"]["matrix"]["suite"], "test-faults"} == set(targets)
+    assert " NIGHTLY=1 " in job["steps"][-1]["run"]
+
+
+def test_nightly_tests_name_tests_that_run_for_each_commit() -> None:
+    texts = [(path.name, path.read_text()) for path in (ROOT / "tests").rglob("test_*.py")]
+    named = {like for _, text in texts for like in re.findall(r'mark\.nightly\(\s*"([^"]+)"', text)}
+    daily = {
+        f"{name}::{test}"
+        for name, text in texts
+        for block in text.split("\n\n\n")
+        if "mark.nightly" not in block
+        for test in re.findall(r"^def (test_\w+)", block, re.MULTILINE)
+    }
+    assert named
+    assert named - daily == set()

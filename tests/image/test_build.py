@@ -48,10 +48,12 @@ def written_image(docker_registry: str, tmp_path_factory: pytest.TempPathFactory
     return read(folder / "image.tar", folder)
 
 
+@pytest.mark.nightly
 def test_command_pushes_the_image_that_it_writes(written_image: Image, docker_registry: str, tmp_path: Path) -> None:
     assert read(f"{docker_registry}/habitat-webhook:test", tmp_path).manifest() == written_image.manifest()
 
 
+@pytest.mark.nightly
 def test_build_gives_the_same_image_at_another_time_and_path(image: Image, written_image: Image) -> None:
     assert written_image.configuration() == image.configuration()
     assert written_image.layers[-1].digest == image.layers[-1].digest
@@ -79,6 +81,7 @@ def test_build_names_a_platform_that_this_machine_cannot_run(platform: Platform,
         Interpreter(Image([], {"config": {"Env": ["PATH=/bin"]}}), platform, tmp_path)
 
 
+@pytest.mark.nightly
 def test_build_refuses_an_application_that_cannot_start(
     image: Image, layer_folders: list[Path], tmp_path: Path
 ) -> None:

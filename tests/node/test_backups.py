@@ -10,6 +10,8 @@ from testbed.node import redis_image
 from testbed.node.pods import Pods, temporary_namespace
 from testbed.node.storage import provisioning
 
+pytestmark = pytest.mark.nightly
+
 
 @pytest.fixture
 def reader(nodes, tmp_path):

@@ -94,6 +94,7 @@ def test_power_failure_keeps_the_disk_and_nothing_else(nodes: NodeCluster) -> No
     assert not Path("/var/lib/marker").exists()
 
 
+@pytest.mark.nightly
 def test_interrupted_owner_removes_its_cluster_and_shares_it_with_no_other_process(name: str) -> None:
     with owner(name) as process:
         with pytest.raises(NodeError, match="another process is using the cluster"), running_cluster(name):
@@ -104,6 +105,7 @@ def test_interrupted_owner_removes_its_cluster_and_shares_it_with_no_other_proce
     assert leftovers(name) == []
 
 
+@pytest.mark.nightly
 def test_cluster_ends_with_its_killed_owner_and_the_next_run_removes_the_rest(name: str) -> None:
     machines = [State.named(name).machine(number) for number in (0, 1)]
     with owner(name):
@@ -113,6 +115,7 @@ def test_cluster_ends_with_its_killed_owner_and_the_next_run_removes_the_rest(na
     assert leftovers(name) == []
 
 
+@pytest.mark.nightly
 def test_kept_cluster_outlives_its_owner_until_it_is_stopped(name: str) -> None:
     command = [sys.executable, "-m", "testbed.node.cluster"]
     subprocess.run([*command, "start", name, "--workers=1"], check=True, cwd=ROOT)

@@ -135,6 +135,7 @@ def test_annotated_deployment_is_injected_and_ready(shop: Pods, report: Report) 
     report("a Deployment of two, injected by way of the Service, is ready; each has the other in its peers and one key")
 
 
+@pytest.mark.nightly("test_make_cluster.py::test_renewed_certificate_reaches_the_webhook")
 def test_renewed_certificate_reaches_every_pod_by_itself(
     installation: Installation, shop: Pods, report: Report
 ) -> None:

@@ -60,6 +60,7 @@ def installation(nodes: NodeCluster, private_registry: str) -> Iterator[Installa
         nodes.kubectl("delete", "namespace", NAMESPACE, "--ignore-not-found")
 
 
+@pytest.mark.nightly("test_platform_values.py::test_pull_secrets_of_both_spellings_and_places_are_used_once_each")
 def test_installation_works_with_an_image_that_needs_the_pull_secret(installation: Installation) -> None:
     result = run("check", "--wait", str(SECONDS), "--kubeconfig", installation.cluster.kubeconfig)
     assert result.exit_code == 0, result.stdout + result.stderr
@@ -86,6 +87,7 @@ def push_image_without_a_shell(folder: Path) -> str:
     return image
 
 
+@pytest.mark.nightly("test_uninjected.py::test_pod_without_a_shell_gets_an_event_that_names_the_annotation")
 def test_pod_without_a_shell_is_explained_by_status_doctor_and_an_event(
     installation: Installation, tmp_path: Path
 ) -> None:

@@ -13,6 +13,10 @@ from testbed.controlplane.client import Cluster, KubectlError
 from testbed.node import hook_image, matrix
 from testbed.node.matrix import EXITING_CONTROLS, NOT_ROOT, ROOT, SECRETS, UNREADY_CONTROLS
 from testbed.node.pods import Manifest, Pods, inject, pod, temporary_namespace
+from tests.support.nightly import nightly
+
+SAMPLE = {"1000", "1000-read-only", "1000-mounts", *(f"{user}-read-only-mounts" for user in matrix.USERS)}
+"""The rows that run for each commit: all of one user, and the most demanding one of each."""
 
 
 @dataclass
@@ -50,7 +54,7 @@ def test_root_is_ready(plain: Table, row: str) -> None:
         pods.ready(row)
 
 
-@pytest.mark.parametrize("row", NOT_ROOT)
+@pytest.mark.parametrize("row", [row if row in SAMPLE else nightly(row) for row in NOT_ROOT])
 def test_every_user_but_root_is_ready_in_a_restricted_namespace(restricted: Table, row: str) -> None:
     with restricted.running(row) as pods:
         pods.ready(row)

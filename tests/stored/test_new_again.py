@@ -1,6 +1,6 @@
 """A workload that a release's `new` has printed, and that its user has changed, survives the same line of today."""
 
-import os
+import json
 import tomllib
 from base64 import b64decode
 from dataclasses import dataclass
@@ -9,9 +9,11 @@ import pytest
 import rtoml
 
 from testbed.compatibility.workloads import LINES, builder_for_lines
-from testbed.controlplane.client import Cluster
-from testbed.controlplane.documents import as_text, parse
+from testbed.controlplane.client import LAST_APPLIED
+from testbed.controlplane.documents import parse
 from testbed.processes.command_line import run
+from testbed.servers.apiserver import FakeApiServer, fake_api_server
+from tests.packages.generator.test_new_existing import secret
 from tests.stored import load_archives
 
 PRINTED = {
@@ -24,52 +26,52 @@ OWN = {"timeout": 300, "requirepass": "own", "masterauth": "own"}
 
 @dataclass
 class Owner:
-    cluster: Cluster
-    namespace: str
+    """Applies a manifest by replacing its objects, so what `new` leaves out of one is lost, whoever has added it.
+
+    tests/apiserver/test_new_running.py has the merges of kubectl, and the defaults of a real API server.
+    """
+
+    api: FakeApiServer
     name: str
     builder_url: str
-    apply_flags: tuple[str, ...] = ("--openapi-patch=false",)
 
-    def kubectl(self, *arguments, **options):
-        return self.cluster.kubectl("-n", self.namespace, *arguments, **options)
-
-    def create(self, *documents):
-        placed = [
-            document | {"metadata": document["metadata"] | {"namespace": self.namespace}} for document in documents
-        ]
-        self.cluster.apply(as_text(placed))
+    def create(self, kind, name, content):
+        metadata = content.get("metadata", {}) | {"name": name, "namespace": "shop"}
+        resource = "networkpolicies" if kind == "NetworkPolicy" else f"{kind.lower()}s"
+        self.api.put(resource, f"shop/{name}", content | {"metadata": metadata})
 
     def apply(self, manifest):
-        self.kubectl("apply", *self.apply_flags, "--validate=false", "-f", "-", input=manifest)
+        for document in parse(manifest):
+            applied = {LAST_APPLIED: json.dumps(document)}
+            document["metadata"].setdefault("annotations", {}).update(applied)
+            if values := document.pop("stringData", None):
+                document.update(secret(values, document.get("type", "Opaque")))
+            self.create(document["kind"], document["metadata"]["name"], document)
 
-    def new(self, *line):
-        connection = ("-n", self.namespace, "--kubeconfig", self.cluster.kubeconfig)
-        variables = {"HAB_BLDR_URL": self.builder_url, "NO_PROXY": "*", "SSL_CERT_FILE": os.devnull}
-        result = run("new", *(line or LINES[self.name]), *connection, **variables)
+    def new(self):
+        connection = ("-n", "shop", "--kubeconfig", self.api.kubeconfig)
+        result = run("new", *LINES[self.name], *connection, HAB_BLDR_URL=self.builder_url, NO_PROXY="*")
         assert result.exit_code == 0, result.stderr
         self.apply(result.stdout)
         return result.stderr
 
     @property
-    def kind(self):
-        return "deployment" if self.name == "web" else "statefulset"
-
-    @property
     def template(self):
-        return self.cluster.get(self.kind, self.name, "-n", self.namespace)["spec"]["template"]
+        workloads = self.api.objects["deployments" if self.name == "web" else "statefulsets"]
+        return workloads[f"shop/{self.name}"]["spec"]["template"]
 
     def option(self, name):
         return self.template["metadata"]["annotations"].get(f"habitat.sh/{name}", "")
 
     def annotate(self, options):
-        annotations = {f"habitat.sh/{name}": value for name, value in options.items()}
-        patch = {"spec": {"template": {"metadata": {"annotations": annotations}}}}
-        self.cluster.patch(f"/apis/apps/v1/namespaces/{self.namespace}/{self.kind}s/{self.name}", patch)
+        metadata = self.template["metadata"]
+        annotations = metadata["annotations"] | {f"habitat.sh/{name}": value for name, value in options.items()}
+        metadata["annotations"] = {key: value for key, value in annotations.items() if value is not None}
 
     def secrets(self):
         return {
-            secret["metadata"]["name"]: {key: b64decode(value).decode() for key, value in secret["data"].items()}
-            for secret in self.cluster.get("secrets", "-n", self.namespace)["items"]
+            stored["metadata"]["name"]: {key: b64decode(value).decode() for key, value in stored["data"].items()}
+            for stored in self.api.objects["secrets"].values()
         }
 
     def in_force(self):
@@ -89,14 +91,12 @@ def nothing(owner):
 
 
 def own_secret(owner):
-    secret = {"metadata": {"name": "own"}, "stringData": {"user.toml": rtoml.dumps(OWN)}}
-    owner.cluster.administer("POST", f"/api/v1/namespaces/{owner.namespace}/secrets", secret)
+    owner.create("Secret", "own", secret({"user.toml": rtoml.dumps(OWN)}))
     owner.annotate({"config-secret": "own"})
 
 
 def own_config_map(owner):
-    config_map = {"metadata": {"name": "own"}, "data": {"user.toml": rtoml.dumps(OWN)}}
-    owner.cluster.administer("POST", f"/api/v1/namespaces/{owner.namespace}/configmaps", config_map)
+    owner.create("ConfigMap", "own", {"data": {"user.toml": rtoml.dumps(OWN)}})
     owner.annotate({"config-map": "own", "config-secret": None})
 
 
@@ -111,8 +111,7 @@ def replaced_settings(owner):
 def edited_secret(owner):
     [(name, values)] = owner.secrets().items()
     edited = {"password": "own", "user.toml": f"# Ours.\n{rtoml.dumps(OWN)}"}
-    patch = {"stringData": {key: edited[key] for key in values}}
-    owner.cluster.patch(f"/api/v1/namespaces/{owner.namespace}/secrets/{name}", patch)
+    owner.api.objects["secrets"][f"shop/{name}"]["data"] = secret({key: edited[key] for key in values})["data"]
 
 
 CASES = [
@@ -124,10 +123,16 @@ CASES = [
 ]
 
 
+@pytest.fixture(scope="module")
+def builder_url():
+    with builder_for_lines() as builder:
+        yield builder.url
+
+
 @pytest.fixture
-def owner(cluster, name):
-    with builder_for_lines() as builder, cluster.namespace() as namespace:
-        yield Owner(cluster, namespace, name, builder.url)
+def owner(name, builder_url, tmp_path):
+    with fake_api_server(tmp_path) as api:
+        yield Owner(api, name, builder_url)
 
 
 @pytest.mark.parametrize(("release", "name", "change"), CASES)
@@ -135,28 +140,15 @@ def test_same_line_keeps_what_is_in_force(owner, release, name, change):
     if release == "today":
         owner.new()
     else:
-        owner.create(*parse(PRINTED[release, name]))
+        owner.apply(PRINTED[release, name])
     change(owner)
     before = owner.in_force()
-    # Neither an earlier release's output nor a default of the API server is taken for the user's edit.
+    # An earlier release's output is not taken for the user's edit.
     assert "the manifest keeps" not in owner.new()
     template = owner.template
     assert owner.in_force() == before
     owner.new()
     assert (owner.template, owner.in_force()) == (template, before)
-
-
-@pytest.mark.parametrize("flags", [(), ("--server-side", "--force-conflicts")], ids=["client-side", "server-side"])
-@pytest.mark.parametrize("name", ["web"])
-def test_changed_line_changes_only_its_own_settings(owner, flags):
-    owner.apply_flags = flags
-    *line, _ = LINES["web"]
-    owner.new(*line, "--config=workers = 4", "--config=debug = true")
-    owner.new(*line, "--config=workers = 4")
-    added_settings(owner)
-    for settings in ({"workers": 4}, {"workers": 5}, {}):
-        owner.new(*line, *(f"--config={key} = {value}" for key, value in settings.items()))
-        assert tomllib.loads(owner.option("config")) == OWN | settings
 
 
 @pytest.mark.parametrize("name", ["postgresql13"])
@@ -167,28 +159,15 @@ def test_new_hooks_arrive_by_a_rollout_and_leave_the_old_ones(owner, name):
         ]
 
     owner.apply(PRINTED["0.2.0-dev4", name])
-    old = owner.cluster.get("configmap", mounted(), "-n", owner.namespace)
+    old = owner.api.objects["configmaps"][f"shop/{mounted()}"]
     owner.new()
     assert mounted() != old["metadata"]["name"]
-    assert owner.cluster.get("configmap", old["metadata"]["name"], "-n", owner.namespace) == old
-
-
-@pytest.mark.parametrize(("name", "flags"), [("redis", ()), ("postgresql13", ("--package-hooks",))])
-def test_stateful_set_that_was_deleted_without_its_pods_comes_back_the_same(owner, name, flags):
-    spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
-    claim = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": f"data-{name}-0"}, "spec": spec}
-    owner.create(claim)  # Only a group that has data may still have the package's hooks.
-    owner.new(*LINES[name], "--assume-new", *flags)
-    owner.cluster.wait("a pod", lambda: owner.cluster.get("pods", "-n", owner.namespace)["items"])
-    before = owner.template, owner.in_force()
-    owner.kubectl("delete", "statefulset", name, "--cascade=orphan")
-    owner.new()
-    assert (owner.template, owner.in_force()) == before
+    assert old in owner.api.objects["configmaps"].values()
 
 
 @pytest.mark.parametrize("name", ["postgresql13"])
 def test_stored_password_stays(owner, name):
-    owner.create(*parse(PRINTED["0.2.0-dev4", name]))
+    owner.apply(PRINTED["0.2.0-dev4", name])
     owner.new()
     assert owner.secrets() == {
         "postgresql13-passwords": {"password": "eaf4aaec3eec8184cae40c0452aa4d015c80316d7b4d4fdc"}

@@ -41,7 +41,6 @@ SERVERS = (
 """Tests of `make test` that share a server or a browser."""
 
 LONG_TESTS = (
-    "tests/stored/test_new_again.py",
     "tests/compatibility/",
     "tests/controller/rings/",
     "tests/diagnosis/web/playground/",

@@ -80,6 +80,7 @@ def test_second_service_that_accepts_writes_is_noticed_with_or_without_fencing(s
     assert Rule.ONE_LEADER in run.judge().violations
 
 
+@pytest.mark.nightly
 def test_label_that_does_not_return_is_noticed(start: Start) -> None:
     run = start()
     run.cluster.clock.after(1, lambda: run.cluster.server.update(run.cluster.labeled.stored, labels={}))
@@ -162,6 +163,7 @@ def test_cut_explains_a_second_writer_only_without_fencing(package: Package, exp
     assert cause_of_overlap(facts, Overlap(FORMER, NEXT, 115, 120)) is expected
 
 
+@pytest.mark.nightly
 def test_group_that_waits_without_need_fails_whatever_its_record_says(monkeypatch: pytest.MonkeyPatch) -> None:
     setup = Setup(package=FENCED_BY_FOLLOWERS, stateful_set=True, volume=Volume.CLAIM)
     run = Run(History(0, setup, (Step(1, "scale", "", 0), Step(20, "scale", "", 3))))

@@ -19,7 +19,9 @@ def _parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog=_PROGRAM, description=__doc__)
     parser.add_argument("--jobs", type=int, default=1, help="the number of processes")
     parser.add_argument("--file", type=Path, default=table.RECORDED, help="the recorded table")
-    parser.add_argument("--record", action="store_true", help="store the results")
+    extent = parser.add_mutually_exclusive_group()
+    extent.add_argument("--record", action="store_true", help="store the results")
+    extent.add_argument("--sample", action="store_true", help="play only the groups of three pods, with a controller")
     parser.add_argument("--reason", default="", help="why cells may become worse; --record needs that")
     parser.add_argument("--story", metavar="CELL", help="tell one cell, such as 'node dies: Redis, 3 pods'")
     arguments = parser.parse_args()
@@ -62,8 +64,9 @@ def main() -> int:
     if arguments.story:
         _tell(next(case for case in cases() if str(case) == arguments.story))
         return 0
+    chosen = [case for case in cases() if case.is_in_sample or not arguments.sample]
     with multiprocessing.get_context("fork").Pool(arguments.jobs) as pool:
-        measured = dict(zip(cases(), pool.map(measure, list(cases()), chunksize=4), strict=True))
+        measured = dict(zip(chosen, pool.map(measure, chosen, chunksize=4), strict=True))
     recorded = table.read(arguments.file) if arguments.file.exists() else {}
     broken = [f"{case}: {text}" for case, cell in measured.items() for text in table.broken_promises(case, cell)]
     changes = _record(measured, recorded, arguments.reason) if arguments.record else [*_differences(measured, recorded)]

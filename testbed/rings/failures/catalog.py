@@ -107,6 +107,11 @@ class Case(NamedTuple):
     def row(self) -> str:
         return self.failure if self.has_controller else f"{self.failure}, without a controller"
 
+    @property
+    def is_in_sample(self) -> bool:
+        """Whether CI plays this case for each commit. The sample has each failure of each kind of service."""
+        return self.has_controller and len(GROUPS[self.group].placement) == len(WORKERS)
+
     def __str__(self) -> str:
         return f"{self.row}: {self.group}"
 

@@ -22,6 +22,7 @@ from testbed.rings.model.cluster import Cluster, Setup
 from testbed.rings.model.connections import CONNECT_SECONDS, IdleConnections, Link, Losses
 from testbed.rings.model.kubelet import OwnState
 from testbed.supervisor.running.service import Package
+from tests.support.searches import tries
 from webhook.rings.core.pod_parser import ring_pod
 
 
@@ -48,7 +49,7 @@ def test_every_mutation_of_the_catalogue_still_applies() -> None:
 @pytest.mark.parametrize("seconds", [4, 6, 8, 10, 20])
 def test_leader_that_loses_the_controllers_and_later_its_group_steps_down_in_time(seconds: float) -> None:
     """Random histories seldom have these two faults on the same node."""
-    for seed in range(4):
+    for seed in range(tries(quick=1, ci=1, thorough=4)):
         steps = Step(1 + seed, "block_node", LEADER, 30), Step(seconds, "cut_off", LEADER, 25)
         assert Run(History(seed, Setup(package=Package(fences=True)), steps)).play().violations == {}
 

@@ -37,7 +37,7 @@ from webhook.rings.leaders.effects.labels import LabelChange
 WRITES_PER_CHANGE = 9
 """Each of the first nine pods of a ring is in all of its peer lists, so the ninth pod causes nine writes."""
 
-SEEDS = range(tries(quick=1, ci=2, thorough=100))
+SEEDS = range(tries(quick=1, ci=1, thorough=100))
 
 NODES = 3
 

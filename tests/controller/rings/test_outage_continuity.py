@@ -3,6 +3,7 @@
 from collections.abc import Callable
 from contextlib import closing
 from dataclasses import replace
+from itertools import cycle, product
 
 import pytest
 
@@ -10,8 +11,9 @@ from testbed.rings.faults.clients import WRITE_SECONDS, Clients
 from testbed.rings.faults.facts import Facts
 from testbed.rings.model.cluster import PROXY_SECONDS
 from testbed.supervisor.running.fencing import FENCED_BY_FOLLOWERS
-from testbed.supervisor.running.service import HEALTHY, Package
+from testbed.supervisor.running.service import HEALTHY
 from tests.controller.rings.test_status_in_failures import STATEFUL, Watched
+from tests.support.nightly import nightly
 
 FAULT_SECONDS = 100
 
@@ -26,12 +28,15 @@ RECOVERIES: dict[str, Callable[[list], list]] = {
     "one pod is replaced": lambda pods: pods[:1],
     "all pods are replaced": lambda pods: pods,
 }
+SAMPLE = set(zip(PACKAGES, cycle(RECOVERIES)))
+"""The cases that run for each commit have each package and each recovery."""
 
 
-@pytest.mark.parametrize("deleted", RECOVERIES.values(), ids=RECOVERIES)
-@pytest.mark.parametrize("package", PACKAGES.values(), ids=PACKAGES)
-def test_outage_is_reported_until_a_write_succeeds(package: Package, deleted: Callable[[list], list]) -> None:
-    watched = Watched(replace(STATEFUL, package=replace(package, copy_seconds=13)))
+@pytest.mark.parametrize(
+    ("package", "recovery"), [case if case in SAMPLE else nightly(*case) for case in product(PACKAGES, RECOVERIES)]
+)
+def test_outage_is_reported_until_a_write_succeeds(package: str, recovery: str) -> None:
+    watched = Watched(replace(STATEFUL, package=replace(PACKAGES[package], copy_seconds=13)))
     with closing(watched.cluster) as cluster:
         clients = Clients(cluster, Facts(cluster.setup.package, cluster.setup.controllers, []))
         assert cluster.wait(lambda: cluster.workload.is_available)
@@ -40,7 +45,7 @@ def test_outage_is_reported_until_a_write_succeeds(package: Package, deleted: Ca
             watched.actions.crash_loop(pod, FAULT_SECONDS)
         cluster.run(FAULT_SECONDS - 1)
         assert "NotServing" in watched.codes()
-        for pod in deleted(list(cluster.workload.pods)):
+        for pod in RECOVERIES[recovery](list(cluster.workload.pods)):
             cluster.workload.delete(pod)
 
         silent_seconds, deadline = 0.0, cluster.clock.now + 300

@@ -14,7 +14,7 @@ from testbed.supervisor.running.service import Package
 from tests.support.searches import tries
 from webhook.rings.leaders.timings import step_down_seconds
 
-SEEDS = range(tries(quick=1, ci=2, thorough=10))
+SEEDS = range(tries(quick=1, ci=1, thorough=10))
 REDIS = Setup(stateful_set=True, volume=Volume.CLAIM, package=Package(hooks=frozenset(), fenced_after=12))
 
 

@@ -21,7 +21,7 @@ from webhook.common.names.keys import SWITCHOVER
 
 REQUEST_SECONDS = 0.05
 
-SEEDS = range(int(os.environ.get("MODEL_SEEDS") or tries(quick=1, ci=2, thorough=15)))
+SEEDS = range(int(os.environ.get("MODEL_SEEDS") or tries(quick=1, ci=1, thorough=15)))
 
 REDIS = Package(listens_after=1, copy_seconds=8, hooks=frozenset())
 """It restarts for each new leader, and a new follower is healthy long before it has the data."""
@@ -183,7 +183,7 @@ def test_killed_leader_loses_only_its_last_writes() -> None:
 def test_leader_that_is_cut_off_twice_stays_replaced_and_all_members_agree_again() -> None:
     """Rollouts come first, because they leave dead members and reused addresses behind."""
     # The failure that this guards against occurs in one of fifteen partitions.
-    for seed in range(max(tries(quick=2, ci=8, thorough=30), len(SEEDS))):
+    for seed in range(max(tries(quick=2, ci=3, thorough=30), len(SEEDS))):
         group = Group(seed)
         group.workload.node_names = nodes = (*WORKERS, "spare")  # Each pod has a node of its own.
         for _ in range(2):

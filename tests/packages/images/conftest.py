@@ -12,7 +12,7 @@ from testbed.samples.harts import GLIBC, REDIS, SERVICE, Origins, supervisor
 from testbed.servers.builder import FakeBuilder, fake_builder
 from testbed.servers.depot import FakeDepot, fake_depot
 from webhook.packages.images.habitat import builder_client as client
-from webhook.packages.images.habitat import builder_depot
+from webhook.packages.images.habitat import builder_download
 from webhook.packages.images.oci import repository
 
 
@@ -31,7 +31,7 @@ def cache(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 @pytest.fixture(autouse=True)
 def _fast_retries(monkeypatch: pytest.MonkeyPatch) -> None:
-    for module in (client, builder_depot, repository):
+    for module in (client, builder_download, repository):
         monkeypatch.setattr(module, "RETRY_POLICY", replace(module.RETRY_POLICY, retries=2, initial_seconds=0.01))
 
 

@@ -13,6 +13,7 @@ from testbed.simulation.pod import BEHAVIOR
 from tests.controller.follow.lab import NEW, OLD
 
 
+@pytest.mark.nightly("test_controller.py::test_failed_rollout_is_undone_once_by_the_leader")
 @pytest.mark.usefixtures("healer")
 def test_release_that_crashes_after_it_was_ready_is_rolled_back(installation: Simulated, builder: FakeBuilder) -> None:
     rings, nodes = installation

@@ -4,6 +4,7 @@ import json
 import secrets
 import shlex
 
+import pytest
 from click.testing import Result
 
 from testbed.processes.command_line import run
@@ -65,6 +66,7 @@ def test_switchover_is_refused_until_the_printed_commands_have_run(
         assert leaked_key_parts(rings, healer, namespace, [secret]) == []
 
 
+@pytest.mark.nightly("test_own_keys.py::test_key_that_a_supervisor_ignores_is_given_up")
 def test_group_gets_its_label_although_the_controller_has_the_wrong_key(
     installation: Simulated, healer: ControllerProcess
 ) -> None:

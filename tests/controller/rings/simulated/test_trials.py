@@ -24,7 +24,6 @@ from testbed.rings.simulated import Simulated
 from testbed.rings.trials import Ring
 from testbed.simulation.nodes import BLOCKED
 from testbed.simulation.pod import BEHAVIOR
-from webhook.common.names.keys import SWITCHOVER
 from webhook.inject.membership import FOLLOWER_LABEL, LEADER_LABEL
 from webhook.rings.core.pods import DELETION_COST, LEADS
 from webhook.rings.core.service import LEADER_RECORDS
@@ -80,7 +79,7 @@ def label_holders(ring: Ring, since: str) -> list[str]:
 
 def label_moves_when_the_leader_is_killed(ring: Ring) -> None:
     since = resource_version(ring.rings, ring.namespace)
-    assert ring.start(3, topology="leader").healed
+    assert ring.start(3, topology="leader", **{"gateway-auth": "managed"}).healed
     before = wait_for_labeled_leader(ring)
     cost = ring.rings.cluster.get("pod", before, f"--namespace={ring.namespace}")["metadata"]["annotations"]
     assert cost[DELETION_COST] == LEADER_COST
@@ -91,14 +90,6 @@ def label_moves_when_the_leader_is_killed(ring: Ring) -> None:
     )
     assert ring.settle(3).problems == ()
     assert wait_for_labeled_leader(ring) == label_holders(ring, since)[-1]
-
-
-def closed_gateways_still_heal_and_fail_over(ring: Ring) -> None:
-    assert ring.start(3, topology="leader", **{"gateway-auth": "managed"}).healed
-    before = wait_for_labeled_leader(ring)
-    ring.nodes.kill(next(pod for pod in ring.pods() if pod.name == before))
-    wait_for_another_leader(ring, before)
-    assert ring.settle(3).healed
 
 
 def start_with_pre_stop_hook(ring: Ring) -> None:
@@ -124,25 +115,6 @@ def leader_hands_over_when_its_pod_is_evicted(ring: Ring) -> None:
     wait_for_event(
         ring.rings, ring.namespace, "LeaderHandedOver", "Service", note=f"after {before}, whose pod is being deleted"
     )
-
-
-def label_goes_to_the_new_pods_of_a_rollout(ring: Ring) -> None:
-    start_with_pre_stop_hook(ring)
-    before, since = wait_for_labeled_leader(ring), resource_version(ring.rings, ring.namespace)
-    assert trials.rolling_restart(ring).healed
-    assert wait_for_labeled_leader(ring) == label_holders(ring, since)[-1]
-    wait_for_event(ring.rings, ring.namespace, "LeaderHandedOver", "Service", note=f"after {before}")
-
-
-def followers_have_their_label_before_and_after_a_switchover(ring: Ring) -> None:
-    assert ring.start(3, topology="leader").healed
-    before = wait_for_roles(ring)
-    target = next(pod.name for pod in ring.pods() if pod.name != before)
-    ring.rings.cluster.kubectl("annotate", "pod", before, f"--namespace={ring.namespace}", f"{SWITCHOVER}={target}")
-    wait_for_event(
-        ring.rings, ring.namespace, "LeaderHandedOver", "Service", note=f"{target} leads redis.default after {before}"
-    )
-    wait_for_roles(ring)
 
 
 def label_is_not_doubled_when_a_policy_refuses_to_take_it_from_the_old_leader(ring: Ring) -> None:
@@ -260,10 +232,7 @@ def statefulset_starts_pod_by_pod_and_scales_down_to_one(ring: Ring) -> None:
 
 TRIALS = (
     label_moves_when_the_leader_is_killed,
-    closed_gateways_still_heal_and_fail_over,
     leader_hands_over_when_its_pod_is_evicted,
-    label_goes_to_the_new_pods_of_a_rollout,
-    followers_have_their_label_before_and_after_a_switchover,
     label_is_not_doubled_when_a_policy_refuses_to_take_it_from_the_old_leader,
     release_that_exits_is_never_ready_and_gets_an_event,
     whole_ring_has_its_leader_in_status_and_costs_no_more_requests,

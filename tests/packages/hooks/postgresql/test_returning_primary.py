@@ -8,6 +8,7 @@ import pytest
 
 from tests.packages.hooks.postgresql.group import SENDER, assert_rows, elect, insert, populate_leader_first
 from tests.packages.hooks.postgresql.member import Member
+from tests.support.nightly import nightly
 
 WAITS = "may have commits that its leader"
 LOOK_SECONDS = 20
@@ -38,7 +39,8 @@ def commit_without(leader: Member, successor: Member, *followers: Member) -> Non
     leader.send(signal.SIGCONT, leader.folder)
 
 
-@pytest.mark.parametrize("group", ["postgresql", "five"])
+@pytest.mark.usefixtures("empty_members")
+@pytest.mark.parametrize("group", ["postgresql", nightly("five")])
 def test_returning_primary_takes_over_the_commits_of_its_successor(group: str, request: pytest.FixtureRequest) -> None:
     a, *others = members = request.getfixturevalue(group)
     commit_without(a, *others)

@@ -1,6 +1,7 @@
 """Test that a leader fails its health check for a volume that stores nothing, and never for a slow or idle one."""
 
 import contextlib
+import mmap
 import os
 import subprocess
 import time
@@ -12,6 +13,7 @@ import pytest
 from testbed.node import disks
 from tests.packages.hooks.postgresql.group import assert_rows, elect, insert, populate_leader_first
 from tests.packages.hooks.postgresql.member import Member
+from tests.support.nightly import nightly
 
 pytestmark = pytest.mark.skipif(
     os.getuid() != 0 or not Path("/dev/loop-control").exists(), reason="loop devices need root"
@@ -20,6 +22,8 @@ needs_throttling = pytest.mark.skipif(
     not Path("/sys/fs/cgroup/blkio").exists(), reason="with cgroup v2, only a pod's disk can be throttled"
 )
 
+MAP_LOCKED = 0x2000
+"""See mmap(2). Python has no name for this flag."""
 CONTROL_SECONDS = 35
 """A stall fails the health check well within this time."""
 STALLED = "its volume stores nothing"
@@ -56,6 +60,16 @@ def evict(file: Path) -> None:
         os.posix_fadvise(content.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
+@contextlib.contextmanager
+def kept_in_cache(folder: Path) -> Iterator[None]:
+    """Keep a folder's files in the page cache. A machine that is short of memory could evict them at any time."""
+    with contextlib.ExitStack() as mappings:
+        for file in (file for file in folder.iterdir() if file.stat().st_size):
+            with file.open() as content:
+                mappings.enter_context(mmap.mmap(content.fileno(), 0, mmap.MAP_SHARED | MAP_LOCKED, mmap.PROT_READ))
+        yield
+
+
 def send(member: Member, statement: str) -> None:
     member.session().pgconn.send_query(statement.encode())
 
@@ -80,7 +94,7 @@ def test_leader_stays_healthy_with_an_open_transaction_and_without_followers(mem
 
 
 @needs_throttling
-@pytest.mark.parametrize("work", ["reads", "checkpoint", "commit"])
+@pytest.mark.parametrize("work", [nightly("reads"), nightly("checkpoint"), "commit"])
 def test_leader_stays_healthy_while_its_slow_volume_flushes_no_log(members: list[Member], work: str) -> None:
     a = members[0]
     a.configure(shared_buffers="64MB", wal_buffers="32MB", bgwriter_lru_maxpages=0, autovacuum="off")
@@ -105,7 +119,8 @@ def test_frozen_leader_is_replaced_and_follows_after_the_thaw(members: list[Memb
     populate_leader_first(members)
     client = a.session()
     subprocess.run(["sync", "-f", a.data], check=True)
-    with disks.frozen(a.data if layer == "file system" else disk(a)):
+    # A login that had to read its catalogs would hang, and the health check would report that instead.
+    with kept_in_cache(a.data / "pgdata/global"), disks.frozen(a.data if layer == "file system" else disk(a)):
         evict(a.data / "pgdata/postgresql.auto.conf")  # The run hook reads it, and so hangs with the device.
         client.pgconn.send_query(b"INSERT INTO rows VALUES ('never acknowledged')")
         a.wait_for_health(2, STALLED)
