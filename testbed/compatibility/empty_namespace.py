@@ -34,7 +34,8 @@ ports.http = 8500
 runtime.heapsize = "1g"
 """
 """All packages have these. They are the defaults of the public plans that presets read."""
-_PASSWORD = re.compile(r"\b[0-9a-f]{32,}\b")
+_PASSWORD = re.compile(r"\b[0-9a-f]{32,}\b|(?<=habitat\.sh/passwords-)[0-9a-f]{8}\b")
+"""A generated password, or the random end of its Secret's type."""
 _FILE = RECORD / "empty-namespace.json.xz"
 _MAX_SHOWN = 60
 

@@ -212,9 +212,6 @@ changes:
   karpenter.sh/do-not-disrupt:
     also: Karpenter no longer upgrades or consolidates the node.
     followed: never, because it needs a node of Karpenter
-  new.habitat.sh/recommended:
-    also: The next run of `new` adopts all presets of the plan.
-    followed: once on nodes
 
   # Flags of the Supervisor, which advice removes or respells
   --auto-update: &plain {also: Nothing., followed: once on nodes}
@@ -576,10 +573,10 @@ advice:
   packages/generator/setting_notes.setting_notes: [--config, habitat.sh/config]
   packages/generator/setting_notes._unused_setting_notes: [--defaults]
   packages/generator/notes.all_notes: [--accept-license, --image, --restricted]
-  packages/generator/notes._notes_about_ports: [--config]
-  packages/generator/notes._volume_notes: [--cascade, --offline, --storage]
-  packages/generator/notes._secret_notes: [--secret]
-  packages/generator/notes._reachability_notes: [--config]
+  packages/generator/port_notes.notes_about_ports: [--config]
+  packages/generator/volume_notes.volume_notes: [--cascade, --offline, --storage]
+  packages/generator/password_notes.secret_notes: [--secret]
+  packages/generator/port_notes.reachability_notes: [--config]
   packages/generator/notes._unread_notes: [--namespace]
   packages/generator/downgrades.downgrade_warnings: [--image, --repository]
   packages/generator/object_edits.keep_object_edits: [kubectl edit]
@@ -604,7 +601,7 @@ advice:
   rings/leaders/switchover.Refusal: [habitat-webhook status, habitat.sh/leader, habitat.sh/leader-appointment]
   rings/reporting/health_findings._grant_commands: [--resource, --resource-name, --role, --verb, kubectl create]
   rings/reporting/age.age_findings: [kubectl patch]
-  rings/reporting/health_findings.describe_bind: [habitat.sh/bind]
+  rings/reporting/service_findings.describe_bind: [habitat.sh/bind]
   rings/reporting/node_findings.describe_node: [kubectl describe]
   rings/reporting/node_findings._evictions: [--force, kubectl delete]
   rings/reporting/outages.Outage: [--force, --to, habitat-webhook switchover]

@@ -26,8 +26,9 @@ _SOURCES = (
     "rings/**/*.py",
 )
 _WITHOUT_ADVICE = re.compile(
-    r"metrics\.py|core/settings\.py|diagnosis/web/|explain/matching\.py|annotations/(options|flags)\.py"
-    r"|generator/(manifest|other_objects|pod_annotations|mounts)\.py|inject/(probes|shutdown)\.py"
+    r"metrics\.py|core/settings\.py|diagnosis/web/|explain/(matching|chart_conditions)\.py"
+    r"|annotations/(options|flags)\.py"
+    r"|generator/(manifest|other_objects|pod_annotations|mounts)\.py|inject/(gateway_requests|shutdown)\.py"
 )
 """These modules have help texts, manifests, or scripts."""
 

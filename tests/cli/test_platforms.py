@@ -17,7 +17,7 @@ STUBS = Path(mypy.__file__).parent / "typeshed/stdlib"
 FOR_UNIX = (
     "webhook/admission/server/run.py",
     "webhook/admission/server/worker.py",
-    "webhook/controller/rounds/workers.py",
+    "webhook/controller/rounds/connections.py",
     "webhook/common/runtime/signals.py",
     "webhook/common/runtime/process.py",
 )

@@ -5,7 +5,7 @@ import pytest
 from testbed.samples.pods import a_pod, patched, with_redis
 from testbed.samples.ring_pods import stored
 from tests.support.script_facts import launch_facts
-from webhook.diagnosis.cluster.ring_reader import observe_pod
+from webhook.diagnosis.cluster.observed_pods import observe_pod
 from webhook.diagnosis.status.data_safety import DataGroup, data_findings
 from webhook.rings.core.pod_parser import ring_pod
 from webhook.rings.leaders.record import NO_RECORD

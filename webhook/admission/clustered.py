@@ -13,7 +13,7 @@ from webhook.common.objects.raw import annotations_of, mapping, objects, string
 from webhook.common.objects.volumes import outlives_pod
 from webhook.common.plans.members import MEMBERS_VARIABLE, cluster_size
 from webhook.common.plans.model import Cluster
-from webhook.inject.annotations.consistency import config_variable
+from webhook.inject.annotations.supervisor_env import config_variable
 from webhook.inject.member_dns import searches_of
 from webhook.inject.record import InjectionRecord
 from webhook.inject.volumes import mounts_by_path

@@ -15,8 +15,8 @@ from webhook.common.findings.event_reasons import EventReason
 from webhook.common.findings.model import FindingKind
 from webhook.common.names.keys import DEFAULT_PREFIX, PREFIX, WRITTEN
 from webhook.common.objects.raw import controller_of
-from webhook.inject.annotations.consistency import STRICT_ENV
 from webhook.inject.annotations.options import REGISTRY, WORKLOAD_OPTIONS
+from webhook.inject.annotations.supervisor_env import STRICT_ENV
 from webhook.inject.reasons import Reason
 
 _UNTRUSTED_TEXT = re.compile(r'"[^"]*"?|\[(?!\d+])[^]]*]?|[\w.-]*[/_][\w./-]*\w', re.ASCII)

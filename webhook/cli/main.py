@@ -50,7 +50,7 @@ _SECTIONS = {
     "Operate rings": {
         "switchover": ("webhook.cli.commands.switchover:switchover", "Move the leader of a group to another pod."),
         "ring": (
-            "webhook.cli.commands.ring:ring",
+            "webhook.cli.commands.ring.group:ring",
             "Draw the peers of a ring, or delete the Services and Secrets of empty rings.",
         ),
     },

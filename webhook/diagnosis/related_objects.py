@@ -45,7 +45,7 @@ from webhook.rings.core.pod_parser import ring_pod
 from webhook.rings.core.pods import RingPod
 from webhook.rings.gossip.reported_services import Bind
 from webhook.rings.reporting.config_findings import source_findings
-from webhook.rings.reporting.health_findings import describe_bind
+from webhook.rings.reporting.service_findings import describe_bind
 
 Object = Mapping[str, Any]
 

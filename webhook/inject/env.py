@@ -10,11 +10,11 @@ from typing import Any
 from webhook.common.findings.pod_warnings import PodWarning
 from webhook.inject import launch_script
 from webhook.inject.annotations.binds import BINDS_VARIABLE, UID_VARIABLE
-from webhook.inject.annotations.consistency import config_variable
 from webhook.inject.annotations.declaration import option_text
 from webhook.inject.annotations.options import ENV_OPTIONS, LISTEN_OPTIONS, SECRET_OPTIONS
 from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.annotations.spec import Gateway, SupervisorSpec, listen_port
+from webhook.inject.annotations.supervisor_env import config_variable
 from webhook.inject.annotations.variables import escape_references
 from webhook.inject.patch import Patch, covers
 from webhook.inject.target import Target

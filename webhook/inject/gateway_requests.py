@@ -1,4 +1,4 @@
-"""Write the requests with which a pod's probes query its own HTTP gateway (testbed/supervisor.md#gateway)."""
+"""Write the requests with which a pod queries its own HTTP gateway (testbed/supervisor.md#gateway)."""
 
 import re
 from ipaddress import ip_address

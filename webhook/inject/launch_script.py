@@ -8,7 +8,7 @@ The pod carries `scripts/launch.sh` in an annotation, which the kubelet projects
 | `image_files.py` | with an injected emptyDir on /hab/svc or /tmp |
 | `saved_state.py` | in a leader group with data, with `habitat.sh/wait-for-ring`, or if /hab/sup is a volume |
 | `ring_wait.py` | with `habitat.sh/wait-for-ring` |
-| `_config_step` | with `habitat.sh/config-from-env` |
+| `config_step.py` | with `habitat.sh/config-from-env` |
 | `lifecycle.py` | with its own `preStop` hook, or as a native sidecar |
 """
 
@@ -23,16 +23,15 @@ from webhook.inject import lifecycle, ring_wait, saved_state, volume_owner
 from webhook.inject.annotations.config_from_env import (
     CONFIG_FROM_ENV,
     LAUNCHER_VARIABLE,
-    MAX_TYPED_LENGTH,
-    TYPES,
     build_template,
 )
-from webhook.inject.annotations.consistency import config_variable
 from webhook.inject.annotations.context import Rules
 from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.annotations.spec import SupervisorSpec
-from webhook.inject.annotations.variables import MAX_STRING_BYTES, escape_references
+from webhook.inject.annotations.supervisor_env import config_variable
+from webhook.inject.annotations.variables import escape_references
 from webhook.inject.annotations.wrapper import ENTRYPOINT
+from webhook.inject.config_step import config_step
 from webhook.inject.image_files import Copy
 from webhook.inject.patch import Patch
 from webhook.inject.pod_data import Declaration
@@ -93,7 +92,7 @@ def prepare(
         steps += [saved_state.NEW_MEMBER] if on_volume else []
         steps += [saved_state.report_shared_memory(collector)] if is_replicated else []
     if options.config_from_env:
-        steps.append(_config_step(spec.service))
+        steps.append(config_step(spec.service))
     if waits:
         steps.append(ring_wait.step(spec, f"/{SCRIPT_VOLUME}"))
         members = {"fieldPath": f"metadata.annotations['{AWAITED_MEMBERS}']"}
@@ -166,24 +165,3 @@ def desired_variables(spec: SupervisorSpec) -> dict[str, str]:
     if spec.options.config_from_env:
         variables[config_variable(spec.service)] = escape_references(build_template(spec.options))
     return variables | {LAUNCHER_VARIABLE: SCRIPT_PATH}
-
-
-_CONFIG_FORMS = "; ".join(f'form["{name}"] = "{form}"' for name, form in TYPES.items())
-_CONFIG_STEP = Script("launch-config.sh")
-_CONFIG_PROGRAM = Script("launch-config.awk")
-
-_CONFIG_EXIT_CODE = "78 # EX_CONFIG"
-"""The code of sysexits.h. Running pods have its name, too, and would count as outdated without it."""
-
-
-def _config_step(service: str) -> str:
-    """Return the lines that fill in the configuration of a service, or end the script with a message.
-
-    They escape each text of `habitat.sh/config-from-env`, check each boolean and number, and fill in the template of
-    `inject/annotations/config_from_env.py`.
-    """
-    config = config_variable(service)
-    program = _CONFIG_PROGRAM.render(
-        config=config, forms=_CONFIG_FORMS, max_bytes=MAX_STRING_BYTES, max_typed=MAX_TYPED_LENGTH
-    )
-    return _CONFIG_STEP.render(config=config, program=program.rstrip(), exit_code=_CONFIG_EXIT_CODE)

@@ -1,4 +1,4 @@
-"""Warn about the settings of a container that conflict with the probes of a Supervisor."""
+"""Warn about probes of a container that would not work as the user expects."""
 
 from collections.abc import Mapping
 from typing import Any

@@ -1,4 +1,4 @@
-"""Choose the probes that a Supervisor's container gets (testbed/supervisor.md#gateway).
+"""Give a Supervisor's container the probes that it lacks (testbed/supervisor.md#gateway).
 
 The readiness probe checks the health of the service. The liveness probe only checks that the Supervisor responds: while
 a service waits for a quorum or for binds, its health is 500, and a liveness probe would kill the pod. The startup probe
@@ -47,7 +47,7 @@ DATA_LIVENESS_SECONDS = 300
 and a restart loses what was only in memory. A failover may wait for it (`rings/core/liveness.py`)."""
 
 _WATCH_TIMEOUT_SECONDS = WATCH_SECONDS + 10
-"""The kubelet's limit for that run. It matters only if the script itself is frozen."""
+"""The kubelet's limit for a script that watches the gateway. It matters only if the script itself is frozen."""
 
 
 class Probe(NamedTuple):
@@ -76,7 +76,7 @@ def plan(
     shell: Shell,
     earlier: EarlierChoices,
 ) -> tuple[dict[str, Probe], Shell]:
-    """Return the requested probes that the container lacks, by the name of their field, and the shell given these."""
+    """Return the requested probes that the container lacks, by field, and the shell that it has or now needs."""
     container = target.container
     if own_probes.warn_if_gateway_is_unusable(spec, collector):
         return {}, shell

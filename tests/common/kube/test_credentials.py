@@ -122,7 +122,7 @@ def test_token_of_an_identity_provider_is_renewed_and_saved(
             assert server.requests == [], "nothing is sent to a provider that is not verified"
             return
         replace = Mock(wraps=replacing)
-        monkeypatch.setattr("webhook.common.kube.oidc.replacing", replace)
+        monkeypatch.setattr("webhook.common.kube.saved_tokens.replacing", replace)
         assert authorization_header(connect, tls, user) == f"Bearer {new}"
         replace.assert_called_once()
     [saved] = yaml.safe_load((tmp_path / "config").read_text())["users"]

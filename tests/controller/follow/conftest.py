@@ -8,14 +8,14 @@ import pytest
 from testbed.processes.controller import ControllerProcess
 from tests.controller.follow.clock import Clock
 from tests.controller.follow.lab import Lab, running_lab
-from webhook.controller.follow import channels, controller, images, schedule
+from webhook.controller.follow import channels, clients, controller, images, schedule, stalls
 from webhook.packages.images.habitat import builder_client as client
 
 
 @pytest.fixture
 def clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
     fake = Clock()
-    for module in (client, channels, controller, images, schedule):
+    for module in (client, channels, clients, controller, images, schedule, stalls):
         monkeypatch.setattr(module, "time", fake)
     return fake
 

@@ -2,7 +2,6 @@
 
 from contextlib import closing
 from dataclasses import replace
-from time import monotonic
 from types import SimpleNamespace
 
 import pytest
@@ -14,7 +13,7 @@ from tests.controller.rings.test_fencing import DATABASE
 from tests.controller.rings.test_group_metrics import KEY, PODS, RECORD, heal, member, scrape
 from tests.controller.rings.test_status_in_failures import Watched
 from webhook.common.names.rings import Ring
-from webhook.controller.reporting import feature, repeated_events
+from webhook.controller.reporting import feature, outages, repeated_events
 from webhook.diagnosis.status.outages import visible_outages
 from webhook.diagnosis.status.report import Scope
 from webhook.rings.core import service
@@ -76,7 +75,8 @@ def test_group_lacks_no_leader_before_its_first_container_starts_or_after_it_is_
 def replace_pods(harness, monkeypatch, times, **fields):
     """Replace the only pod by a new one at each of these times, and return the last one."""
     for seconds in times:
-        monkeypatch.setattr(feature, "time", SimpleNamespace(time=lambda now=NOW + seconds: now, monotonic=monotonic))
+        for module in (feature, outages):
+            monkeypatch.setattr(module, "time", SimpleNamespace(time=lambda now=NOW + seconds: now))
         pod = numbered_pod(seconds, **({"ready": False, "running_since": None, "created": NOW + seconds} | fields))
         harness.watch(pod)
         harness.rings.reporting.tick()

@@ -19,9 +19,9 @@ from tests.support.kubelet_events import probe_event
 from webhook.common.findings.pod_causes import Cause
 from webhook.diagnosis.cluster import pod_logs
 from webhook.diagnosis.cluster.connection import connect
+from webhook.diagnosis.cluster.observed_pods import observe_pod
 from webhook.diagnosis.cluster.pod_logs import MAX_LOGS, PodLogs
 from webhook.diagnosis.cluster.reads import Reads
-from webhook.diagnosis.cluster.ring_reader import observe_pod
 from webhook.diagnosis.status.reported import FlaggedPods
 from webhook.inject.files import CONFIG_VOLUME
 

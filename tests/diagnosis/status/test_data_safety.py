@@ -6,7 +6,7 @@ import pytest
 
 from testbed.samples.pods import a_pod, patched, with_redis
 from testbed.samples.ring_pods import stored
-from webhook.diagnosis.cluster.ring_reader import observe_pod
+from webhook.diagnosis.cluster.observed_pods import observe_pod
 from webhook.diagnosis.status.data_safety import DataGroup, data_findings
 from webhook.inject import probes, saved_state
 from webhook.inject.patch import Patch

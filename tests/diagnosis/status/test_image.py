@@ -6,7 +6,7 @@ from testbed.samples.pods import a_pod, patched, with_redis
 from testbed.samples.ring_pods import injected_pod, stored
 from tests.diagnosis.status.test_startup import OBSERVED, observed
 from webhook.common.findings.pod_causes import Cause
-from webhook.diagnosis.cluster.ring_reader import observe_pod
+from webhook.diagnosis.cluster.observed_pods import observe_pod
 from webhook.diagnosis.status.causes import UnreadyReason, reason_from_waiting_state
 from webhook.diagnosis.status.image import ImageAdvice, explain_image, read_image_advice
 from webhook.diagnosis.status.service_log import parse_log

@@ -9,7 +9,7 @@ import pytest
 from testbed.samples.ring_pods import NOW, a_ring_pod, injected_pod, stored
 from tests.diagnosis.status.test_rules import HERE, KEY, assert_findings, couple
 from webhook.common.findings.pod_causes import Cause
-from webhook.diagnosis.cluster.ring_reader import observe_pod
+from webhook.diagnosis.cluster.observed_pods import observe_pod
 from webhook.diagnosis.status import startup
 from webhook.diagnosis.status.causes import UnreadyReason, reason_from_waiting_state
 from webhook.diagnosis.status.examine import build_report

@@ -3,8 +3,8 @@
 import pytest
 
 from tests.packages.generator.test_new_clustered import DATA, VAR, api, keeps_var, new
+from webhook.packages.images.habitat.data_folder_use import uses_data_folder
 from webhook.packages.images.habitat.data_hints import template_with_data_in_var
-from webhook.packages.images.habitat.description import uses_data_folder
 
 __all__ = ["api", "new"]
 

@@ -1,4 +1,4 @@
-"""Run a transformation over the documents of a command's input files."""
+"""Turn the input manifests of a command into its result."""
 
 import sys
 from collections.abc import Callable, Iterable, Mapping, Sequence

@@ -1,4 +1,4 @@
-"""Print the three examples with which `habitat-webhook playground` begins."""
+"""Demonstrate the webhook with the three examples that `habitat-webhook playground` prints first."""
 
 import shutil
 from collections.abc import Iterator

@@ -1,4 +1,4 @@
-"""Load the access to a cluster from a kubeconfig, or else from the pod's ServiceAccount."""
+"""Load the access to a cluster from a kubeconfig or from the pod's ServiceAccount."""
 
 import os
 import ssl

@@ -8,23 +8,22 @@ import json
 import threading
 import time
 from base64 import urlsafe_b64decode
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 from http import HTTPStatus
 from pathlib import Path
 from typing import Any
 from urllib.parse import quote_plus, urljoin, urlsplit
 
-import yaml
 from urllib3 import BaseHTTPResponse, make_headers
 from urllib3.exceptions import HTTPError
 
 from webhook.common.kube import transport
 from webhook.common.kube.errors import ConfigError
-from webhook.common.kube.kubeconfig import Entry, Loader
+from webhook.common.kube.kubeconfig import Entry
+from webhook.common.kube.saved_tokens import save_tokens
 from webhook.common.kube.tls import Certificates
-from webhook.common.objects.raw import mapping, string
-from webhook.common.runtime.files import replacing
+from webhook.common.objects.raw import string
 
 _EXPIRY_MARGIN_SECONDS = 10
 _TIMEOUT_SECONDS = 30.0
@@ -50,7 +49,7 @@ class _OidcProvider:
             if _has_expired(self._settings.text("id-token"), can_renew=bool(self._settings.text("refresh-token"))):
                 previous, tokens = self._settings, self._renew()
                 self._settings = replace(previous, fields={**previous.fields, **tokens})
-                _save(previous, tokens)
+                save_tokens(previous, tokens)
             return f"Bearer {self._settings.text('id-token')}"
 
     def _renew(self) -> dict[str, str]:
@@ -111,51 +110,6 @@ def _has_expired(token: str, *, can_renew: bool) -> bool:
         return float(claims["exp"]) < time.time() + _EXPIRY_MARGIN_SECONDS if "exp" in claims else can_renew
     except LookupError, TypeError, ValueError:
         return True
-
-
-def _save(settings: Entry, tokens: Mapping[str, str]) -> None:
-    text = _with_tokens(settings.file.read_bytes(), settings, tokens)
-    with replacing(settings.file) as file:
-        file.write(text.encode())
-
-
-def _with_tokens(content: bytes, settings: Entry, tokens: Mapping[str, str]) -> str:
-    """Return a kubeconfig with new tokens for each user that has the same refresh token."""
-    try:
-        document = json.loads(content)
-    except ValueError:
-        # kubectl reads `y` and 012345678901 differently from PyYAML, so each value keeps its spelling and its quotes.
-        root = next(yaml.compose_all(content, Loader))
-        for node in _mappings(root):
-            if {key.value: value.value for key, value in node.value}.get("refresh-token") == settings.text(
-                "refresh-token"
-            ):
-                node.value = [pair for pair in node.value if pair[0].value not in tokens]
-                node.value += [(_quoted(key), _quoted(value)) for key, value in tokens.items()]
-        return str(yaml.serialize(root, allow_unicode=True))
-    for entry in document["users"]:
-        provider = mapping(mapping(entry, "user"), "auth-provider")
-        if provider.get("config") == settings.fields:
-            provider["config"].update(tokens)
-    return json.dumps(document, indent=2)
-
-
-def _mappings(root: yaml.Node | None) -> Iterator[yaml.Node]:
-    """Yield each mapping of a document once, however many aliases it has."""
-    pending, seen = [root], set()
-    while pending:
-        if (node := pending.pop()) in seen:
-            continue
-        seen.add(node)
-        if isinstance(node, yaml.MappingNode):
-            pending += [value for _, value in node.value]
-            yield node
-        elif isinstance(node, yaml.SequenceNode):
-            pending += node.value
-
-
-def _quoted(text: str) -> yaml.Node:
-    return yaml.ScalarNode("tag:yaml.org,2002:str", text, style='"')
 
 
 def _no_token(user: Entry, reason: str) -> ConfigError:

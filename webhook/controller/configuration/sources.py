@@ -1,4 +1,4 @@
-"""Read each version of the ConfigMaps and Secrets that pods use, only once."""
+"""Read the ConfigMaps and Secrets that pods use. Each version is read once, and each new problem gets an Event."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

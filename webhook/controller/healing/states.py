@@ -21,10 +21,11 @@ from webhook.rings.observation.client import ProbeError
 from webhook.rings.observation.links import BrokenLinks
 from webhook.rings.reporting import service_state
 from webhook.rings.reporting.health import MemberAddress, NameSample, RingHealth, assess_health, unknown_keys
-from webhook.rings.reporting.health_findings import bind_findings, closed_ports, crash_loops, health_findings
+from webhook.rings.reporting.health_findings import health_findings
 from webhook.rings.reporting.health_json import from_text, to_text
 from webhook.rings.reporting.health_nodes import NodeHealth, assess_nodes
 from webhook.rings.reporting.node_findings import describe_node
+from webhook.rings.reporting.service_findings import bind_findings, closed_ports, crash_loops
 from webhook.rings.rounds.result import RoundResult
 
 DEBOUNCE_SECONDS = 5.0

@@ -23,6 +23,8 @@ from webhook.rings.rounds.result import RoundResult
 
 
 class Leaders(Feature):
+    """Stores the decisions of each round in the records and labels of a ring."""
+
     def __init__(self, core: RingController, rounds: Rounds, metrics: ControllerMetrics) -> None:
         context, services, shared = core.context, core.reconciler.services, core.context.settings.shared()
         self._core, self._index = core, context.index

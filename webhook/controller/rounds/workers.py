@@ -27,7 +27,10 @@ _MAX_PROBES_PER_NAMESPACE = 64
 
 
 class RoundWorkers:
-    """Calls `process` with each ring of the `queue`, and `on_closed` when one of the `connections` is closed."""
+    """Calls `process` with each ring of the `queue`, and `on_closed` when one of the `connections` is closed.
+
+    A round probes its pods on a second pool of threads.
+    """
 
     def __init__(self, process: Callable[[Ring], None], on_closed: Callable[[Ring], None]) -> None:
         self.queue: WorkQueue[Ring] = WorkQueue(lambda ring: ring.namespace, _MAX_WORKERS_PER_NAMESPACE)

@@ -20,6 +20,7 @@ _SERVICE_NAME = "kubernetes.io/service-name"
 
 
 def read_bound_services(reads: Reads, pods: Iterable[RingPod]) -> dict[Name, BindTarget | None]:
+    """Return the state of each Service that one of the pods binds to."""
     targets = {(bind.namespace, bind.service) for pod in pods for bind in pod.service_binds}
     found = reads.find(SERVICE, targets, _with_selector)
     selectors = {name: each[1] for name, each in found.items() if each and each[0].cluster_ip}

@@ -10,7 +10,7 @@ from webhook.common.findings.model import Finding
 from webhook.common.kube.client import Client
 from webhook.common.kube.errors import ApiError, none_on_status
 from webhook.common.kube.paths import path_to
-from webhook.common.objects.raw import controller_of
+from webhook.common.objects.raw import controller_of, mapping, sequence
 from webhook.common.runtime.errors import CommandError
 from webhook.common.text import PROGRAM, pluralize
 from webhook.diagnosis.cluster.api_errors import api_errors
@@ -18,7 +18,7 @@ from webhook.diagnosis.cluster.injection_off import InjectionOff
 from webhook.diagnosis.cluster.installation import Installation, read_installation
 from webhook.diagnosis.cluster.ring_reader import RingOptions, RingReader
 from webhook.diagnosis.cluster.workload_ref import resolve_template
-from webhook.diagnosis.doctor.examine import Examiner, has_ready_endpoint, is_top_level
+from webhook.diagnosis.doctor.examine import Examiner, Object, is_top_level
 from webhook.diagnosis.doctor.report import DoctorReport
 from webhook.diagnosis.explain.entries import WebhookEntry
 from webhook.diagnosis.explain.resources import ARGO_ROLLOUT, POD, RESOURCES, Resource
@@ -125,7 +125,7 @@ def _check_endpoints(client: Client, entry: WebhookEntry, examiner: Examiner, re
         _skip_if_forbidden(f"the endpoints of {entry.name}", report),
     ):
         slices = path_to("/apis/discovery.k8s.io/v1/namespaces", namespace, "endpointslices")
-        if not any(map(has_ready_endpoint, list_objects(client, slices, f"kubernetes.io/service-name={name}"))):
+        if not any(map(_has_ready_endpoint, list_objects(client, slices, f"kubernetes.io/service-name={name}"))):
             path = path_to("/api/v1/namespaces", namespace, "services", name)
             service = none_on_status(lambda: client.get(path, metadata_only=True), 404)
             examiner.report_webhook_down(entry, service_exists=service is not None)
@@ -144,3 +144,9 @@ def _ring_findings(client: Client, namespace: str, installation: Installation, r
     ]
     findings = (*ring_report.general_findings, *in_rings, *ring_report.findings)
     return [finding for finding in findings if not finding.kind.status_only]
+
+
+def _has_ready_endpoint(endpoint_slice: Object) -> bool:
+    """Return whether an EndpointSlice has a ready endpoint. The API defines a missing condition as ready."""
+    endpoints = sequence(endpoint_slice, "endpoints")
+    return any(mapping(endpoint, "conditions").get("ready") is not False for endpoint in endpoints)

@@ -7,7 +7,6 @@ from functools import partial
 from itertools import islice
 from pathlib import Path
 
-from webhook.admission.protection import read_injected
 from webhook.common.findings.model import Finding
 from webhook.common.kube.client import Client
 from webhook.common.kube.errors import none_on_status
@@ -19,6 +18,7 @@ from webhook.diagnosis.cluster.evidence import with_dependencies
 from webhook.diagnosis.cluster.injection_off import injection_off_findings
 from webhook.diagnosis.cluster.leases import read_leases
 from webhook.diagnosis.cluster.moved_groups import moved_group_findings
+from webhook.diagnosis.cluster.observed_pods import SELECTORS, observe_pod, unique_pods
 from webhook.diagnosis.cluster.pod_events import with_listening_ports
 from webhook.diagnosis.cluster.pod_logs import MAX_LOGS, ObservedPod
 from webhook.diagnosis.cluster.reach import InstallationReach
@@ -36,18 +36,13 @@ from webhook.diagnosis.status.outages import visible_outages
 from webhook.diagnosis.status.refusals import refused_secrets
 from webhook.diagnosis.status.report import RingReport, Scope
 from webhook.diagnosis.status.reported import flagged_pods
-from webhook.diagnosis.status.safeguards import read_safeguards
 from webhook.diagnosis.status.services import Evidence
-from webhook.diagnosis.status.startup import unready_container
 from webhook.diagnosis.status.update_strategy import has_strategy
-from webhook.diagnosis.status.workloads import WorkloadObject, with_workloads
+from webhook.diagnosis.status.workload_object import WorkloadObject
+from webhook.diagnosis.status.workloads import with_workloads
 from webhook.diagnosis.unchecked import Unchecked
 from webhook.inject.membership import RING_LABEL
-from webhook.rings.core.pod_parser import reduce_pod
 from webhook.rings.core.pods import SELECTOR, RingPod, full_name
-
-SELECTORS = (SELECTOR, f"{RING_LABEL},!{SELECTOR}")
-"""Select injected pods, and other pods with the ring label. Two are needed because selectors have no "or"."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -195,16 +190,3 @@ def open_ring_reader(options: RingOptions) -> Iterator[RingReader]:
     """Connect to the cluster that the options select. Raises CommandError."""
     with connect(options.kubeconfig, options.context) as client:
         yield RingReader(client, options)
-
-
-def unique_pods(pods: Iterable[ObservedPod]) -> list[ObservedPod]:
-    """Remove duplicates: a pod whose labels are being changed may match both selectors."""
-    return list({pod.member.uid: pod for pod in pods}.values())
-
-
-def observe_pod(raw: Object) -> ObservedPod:
-    injected = read_injected(raw)
-    pod = reduce_pod(raw, injected)
-    if injected is None:
-        return ObservedPod(pod, None, None)
-    return ObservedPod(pod, unready_container(raw, pod, injected.record.container), read_safeguards(raw, injected, pod))

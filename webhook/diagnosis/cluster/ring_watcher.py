@@ -8,8 +8,9 @@ from typing import Any
 from webhook.common.kube.informer import Informer
 from webhook.common.runtime.errors import CommandError
 from webhook.common.runtime.platform import wait_interruptibly
+from webhook.diagnosis.cluster.observed_pods import SELECTORS, observe_pod, unique_pods
 from webhook.diagnosis.cluster.reads import Object
-from webhook.diagnosis.cluster.ring_reader import SELECTORS, RingObjects, RingReader, observe_pod, unique_pods
+from webhook.diagnosis.cluster.ring_reader import RingObjects, RingReader
 from webhook.diagnosis.cluster.watch_errors import SILENT_LOG, WatchErrors
 from webhook.diagnosis.status import client_services
 

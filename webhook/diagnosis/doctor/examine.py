@@ -282,12 +282,6 @@ def _is_finished(workload: Object) -> bool:
     )
 
 
-def has_ready_endpoint(endpoint_slice: Object) -> bool:
-    """Return whether an EndpointSlice has a ready endpoint. The API defines a missing condition as ready."""
-    endpoints = sequence(endpoint_slice, "endpoints")
-    return any(mapping(endpoint, "conditions").get("ready") is not False for endpoint in endpoints)
-
-
 def _revision_of_new_pods(workload: Object) -> str:
     """Return the revision from which a StatefulSet creates all its pods, or "" if older ones can return."""
     strategy = mapping(mapping(mapping(workload, "spec"), "updateStrategy"), "rollingUpdate")

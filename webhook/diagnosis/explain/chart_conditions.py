@@ -1,4 +1,4 @@
-"""Provide a Python equivalent of each CEL condition in deploy/chart.
+"""Provide a Python equivalent of each match condition of the webhooks that review new pods or workloads.
 
 Each function raises KeyError for exactly those missing fields that make CEL fail.
 """

@@ -20,7 +20,7 @@ from webhook.rings.binds.offers import find_fault
 from webhook.rings.binds.serving import versions
 from webhook.rings.core.pods import RingPod, full_name
 from webhook.rings.reporting.health import pod_names
-from webhook.rings.reporting.health_findings import bind_findings, describe_bind_problem
+from webhook.rings.reporting.service_findings import bind_findings, describe_bind_problem
 
 
 def check_binds(facts: RingFacts) -> Iterator[Finding]:

@@ -35,8 +35,9 @@ from webhook.diagnosis.status.service_targets import port_findings
 from webhook.diagnosis.status.services import ServiceExaminer
 from webhook.rings.core.keys import runs_without_key
 from webhook.rings.core.pods import RingPod, full_name, stranded_pods
-from webhook.rings.reporting.health_findings import closed_ports, health_findings
+from webhook.rings.reporting.health_findings import health_findings
 from webhook.rings.reporting.node_findings import describe_node
+from webhook.rings.reporting.service_findings import closed_ports
 
 _PEER_LIST_SECONDS = 5.0
 """The controller writes the peer lists within this time after a pod has got an address."""

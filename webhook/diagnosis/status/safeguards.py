@@ -17,8 +17,8 @@ from webhook.diagnosis.status.volume_owner import MountedFolders, read_mounted_f
 from webhook.diagnosis.variables import ConfigVariables
 from webhook.inject import eviction, known_scripts, launch_script, record, saved_state
 from webhook.inject.annotations.config_from_env import template_variables
-from webhook.inject.annotations.consistency import config_variable
 from webhook.inject.annotations.options import BY_NAME
+from webhook.inject.annotations.supervisor_env import config_variable
 from webhook.inject.annotations.variables import referenced_names
 from webhook.inject.mesh import original_probe
 from webhook.inject.probes import DATA_LIVENESS_SECONDS

@@ -13,7 +13,7 @@ class Cell(NamedTuple):
 
 
 def workload_table(report: RingReport) -> list[list[Cell]]:
-    """Return the heading and a row for each workload, or nothing. Only a report on all namespaces names them."""
+    """Return the heading and a row for each workload, or nothing. A report on one namespace omits that column."""
     rows = [list(map(Cell, _HEADING)), *map(_row, report.workloads)] if report.workloads else []
     return [row[1:] for row in rows] if report.scope.namespace else rows
 

@@ -1,73 +1,16 @@
-"""Summarize the state of each workload."""
+"""Add the state of each workload to a report."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
-from typing import Any
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 
 from webhook.common.findings.model import Finding, Severity
 from webhook.common.findings.pod_causes import Cause
 from webhook.common.findings.ring_codes import RingCode
-from webhook.common.names.keys import FOLLOWED, PREFIX
 from webhook.common.objects.owners import Workload
-from webhook.common.objects.raw import annotations_of, mapping, objects, string
-from webhook.common.objects.rollout import RolloutStage, parse_rollout
-from webhook.controller.detection.slipped_through import requests_injection
-from webhook.diagnosis.channels import FollowerStatus
 from webhook.diagnosis.status.report import PodStatus, RingReport, RolloutState, WorkloadStatus
-from webhook.diagnosis.status.update_strategy import UpdateStrategy
-from webhook.inject.annotations.context import InjectionContext
+from webhook.diagnosis.status.workload_object import WorkloadObject
 from webhook.rings.core.pods import full_name
-
-_COUNTS = ("desiredNumberScheduled", "numberReady", "updatedNumberScheduled")
-
-
-@dataclass(frozen=True, slots=True)
-class WorkloadObject:
-    """What is kept of a Deployment, a StatefulSet, or a DaemonSet."""
-
-    workload: Workload
-    desired: int
-    ready: int
-    rollout: RolloutState
-    service: str | None
-    """The package or the service that its template names, or None unless the template asks for injection."""
-    strategy: UpdateStrategy
-    follower: FollowerStatus | None
-
-    @classmethod
-    def read(cls, kind: str, raw: Mapping[str, Any]) -> WorkloadObject:
-        metadata, spec, status = (mapping(raw, part) for part in ("metadata", "spec", "status"))
-        workload = Workload(string(metadata, "namespace"), "apps", kind, string(metadata, "name"))
-        desired, ready, updated = (status.get(name, 0) for name in _COUNTS)
-        if kind != "DaemonSet":
-            desired, ready, updated = (
-                spec.get("replicas", 1),
-                *(status.get(f"{n}Replicas", 0) for n in ("ready", "updated")),
-            )
-        template = mapping(spec, "template")
-        annotations, context = annotations_of(template), InjectionContext(workload.namespace, namespace_labels=None)
-        service = string(annotations, PREFIX + "package") or string(annotations, PREFIX + "service")
-        return cls(
-            workload,
-            desired,
-            ready,
-            _rollout_state(kind, raw, has_old_pods=updated < desired),
-            service if requests_injection(template, context) and not metadata.get("deletionTimestamp") else None,
-            UpdateStrategy.read(raw),
-            FollowerStatus.read(kind, raw) if FOLLOWED in mapping(metadata, "labels") else None,
-        )
-
-
-def _rollout_state(kind: str, raw: Mapping[str, Any], *, has_old_pods: bool) -> RolloutState:
-    spec, reasons = mapping(raw, "spec"), [each.get("reason") for each in objects(mapping(raw, "status"), "conditions")]
-    if spec.get("paused"):
-        return RolloutState.PAUSED
-    if has_old_pods and mapping(spec, "updateStrategy").get("type") == "OnDelete":
-        return RolloutState.ON_DELETE
-    if parse_rollout(kind, raw).stage is RolloutStage.COMPLETE:
-        return RolloutState.COMPLETE
-    return RolloutState.STUCK if "ProgressDeadlineExceeded" in reasons else RolloutState.IN_PROGRESS
 
 
 def with_workloads(report: RingReport, listed: Iterable[WorkloadObject]) -> RingReport:
@@ -77,11 +20,11 @@ def with_workloads(report: RingReport, listed: Iterable[WorkloadObject]) -> Ring
     for status in report.pods:
         if status.pod.injected and not status.pod.terminating_or_finished:
             pods[status.pod.workload].append(status)
-    # The Ready pods of any other workload are not injected, which has findings of its own.
+    # A workload with Ready pods that are not injected has findings of its own.
     without_pods = (key for key, each in found.items() if each.service is not None and not each.ready)
     findings = _Findings(report.all_findings)
     summaries = [_summary(key, pods[key], found.get(key), findings) for key in sorted({*pods, *without_pods})]
-    omitted = (finding for each in summaries for finding in _omitted(each, pods[each.workload], findings))
+    omitted = (finding for each in summaries for finding in _unreported_failures(each, pods[each.workload], findings))
     return replace(
         report,
         workloads=tuple(summaries),
@@ -131,7 +74,7 @@ def _summary(
     )
 
 
-def _omitted(summary: WorkloadStatus, pods: Sequence[PodStatus], findings: _Findings) -> Iterator[Finding]:
+def _unreported_failures(summary: WorkloadStatus, pods: Sequence[PodStatus], findings: _Findings) -> Iterator[Finding]:
     workload, names = summary.workload, tuple(full_name(status.pod) for status in pods if not status.serves)
     if findings.have_error(workload, pods):
         return

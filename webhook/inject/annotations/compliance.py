@@ -12,13 +12,13 @@ from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.keys import PREFIX, USER_TOML
 from webhook.common.names.rings import Ring
 from webhook.inject.annotations.config_from_env import CONFIG_FROM_ENV
-from webhook.inject.annotations.consistency import STRICT_ENV, config_variable
 from webhook.inject.annotations.container import ContainerSettings
 from webhook.inject.annotations.context import ARGS, ENV
 from webhook.inject.annotations.declaration import Option
 from webhook.inject.annotations.demands import MAYBE_MISSING, NOT_IN_POD, Action, Demand, Violation, quote_option_value
 from webhook.inject.annotations.options import BY_NAME, ENV_OPTIONS, REGISTRY, Options
 from webhook.inject.annotations.problems import ProblemCollector
+from webhook.inject.annotations.supervisor_env import STRICT_ENV, config_variable
 from webhook.inject.annotations.variables import is_unresolved, possibly_unset_variables
 
 _VARIABLES: Mapping[str, tuple[str, ...]] = {option.name: option.variables for option in REGISTRY if option.variables}

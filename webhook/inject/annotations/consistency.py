@@ -10,7 +10,6 @@ from webhook.common.names.keys import PREFIX
 from webhook.inject.annotations.binds import BINDS_VARIABLE, MAX_SERVICE_BINDS, UID_VARIABLE, ServiceBind
 from webhook.inject.annotations.config_from_env import (
     CONFIG_FROM_ENV,
-    LAUNCHER_VARIABLE,
     check_entries,
     warn_about_references,
 )
@@ -22,34 +21,9 @@ from webhook.inject.annotations.options import FLAG_OPTIONS, Options
 from webhook.inject.annotations.peerless import check_peerless
 from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.annotations.spec import RING_DISCOVERY, annotated_service_binds
+from webhook.inject.annotations.supervisor_env import STRICT_ENV, SUPERVISOR_VARIABLES, config_variable
 from webhook.inject.annotations.variables import MAX_STRING_BYTES, is_unresolved
 
-STRICT_ENV = frozenset(
-    {
-        "HAB_LISTEN_GOSSIP",
-        "HAB_LISTEN_HTTP",
-        "HAB_LISTEN_CTL",
-        "HAB_RING",
-        "HAB_RING_KEY",
-        "HAB_CACHE_KEY_PATH",
-        "HAB_KEEP_LATEST_PACKAGES",
-        "HAB_EVENT_STREAM_CONNECT_TIMEOUT",
-        "HAB_AUTOMATE_AUTH_TOKEN",
-    }
-)
-"""Variables that must not be empty: the Supervisor would exit (testbed/supervisor.md#environment)."""
-
-_SUPERVISOR_VARIABLES = STRICT_ENV | {
-    LAUNCHER_VARIABLE,
-    "HAB_LICENSE",
-    "HAB_AUTH_TOKEN",
-    "HAB_BLDR_URL",
-    "HAB_BLDR_CHANNEL",
-    "HAB_ORG",
-    "HAB_SUP_GATEWAY_AUTH_TOKEN",
-    "HAB_CTL_SECRET",
-    "HAB_TOKIO_THREAD_COUNT",
-}
 _EVENT_STREAM_FIELDS = (
     "event_stream_application",
     "event_stream_environment",
@@ -84,19 +58,14 @@ def check_consistency(
         if options.config_from_env:
             _check_config_variable(CONFIG_FROM_ENV, variable, collector)
             check_entries(options, variable, container, collector)
-        is_toml = variable not in _SUPERVISOR_VARIABLES and not options.config_from_env
+        is_toml = variable not in SUPERVISOR_VARIABLES and not options.config_from_env
         check_variables(container, variable if is_toml else "", collector)
     _add_warnings(options, sources, container, collector)
 
 
-def config_variable(service: str) -> str:
-    """Return the variable that configures a package, such as HAB_MY_APP (testbed/supervisor.md#configuration)."""
-    return "HAB_" + service.upper().replace("-", "_")
-
-
 def _check_config_variable(key: str, variable: str, collector: ProblemCollector) -> None:
     """Check that the annotation `key` can use the variable that configures the package."""
-    if variable in _SUPERVISOR_VARIABLES:
+    if variable in SUPERVISOR_VARIABLES:
         what = f"the package would be configured by {variable}, which the Supervisor uses itself"
         collector.add_problem(key, what, "use config-secret or config-map")
 

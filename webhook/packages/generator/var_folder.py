@@ -8,7 +8,8 @@ from webhook.common.runtime.errors import CommandError
 from webhook.common.text import escape_controls
 from webhook.packages.generator.existing import Existing, StoredWorkload
 from webhook.packages.generator.model import WorkloadOptions
-from webhook.packages.images.habitat.description import Description, names_data_folder
+from webhook.packages.images.habitat.data_folder_use import names_data_folder
+from webhook.packages.images.habitat.description import Description
 
 
 def var_mount(description: Description) -> dict[str, str]:

@@ -28,7 +28,7 @@ _MIN_DELAY_SECONDS = 0.25
 
 
 class Deliverer:
-    """Knows what the Supervisors of one ring need. A young ring without binds keeps no state and costs no request."""
+    """Knows what the Supervisors of one ring need. A young ring without binds costs no request."""
 
     def __init__(self, registry: SupervisorRegistry, find_service: FindService) -> None:
         self._registry, self._find_service = registry, find_service

@@ -80,7 +80,7 @@ def _leading(group: Group, state: GroupState) -> GroupState:
     leader = group.running_leader(state.record)
     if leader.pod.terminating_or_finished:  # The members would start an election as soon as it departs.
         return phases.with_obstacle(group, state, Obstacle.LEADER_TERMINATING)
-    # Without a quorum, it would reopen the election. Rule 3 also applies to a leader that resumes after a hold.
+    # Without a quorum, it would reopen the election. A leader that resumes after a hold needs a majority, too.
     may_lead = leader.has_quorum and (leader.claims_to_lead or rules.has_majority(group, state.record, leader))
     if leader.report and not may_lead:
         return phases.with_obstacle(group, state, Obstacle.NO_MAJORITY)

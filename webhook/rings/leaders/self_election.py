@@ -1,7 +1,8 @@
 """Follow an election that the members hold by themselves.
 
 That is the first election of every group. It is also every election of a group whose key the controller does not have,
-or that has habitat.sh/leader-appointment: none. None of the rules protects such a group.
+or that has habitat.sh/leader-appointment: none. The rules cannot constrain such an election. Rule 3 in
+`rules.py` only limits when the controller helps to finish it.
 """
 
 from collections.abc import Sequence

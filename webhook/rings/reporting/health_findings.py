@@ -8,13 +8,10 @@ from webhook.common.findings.model import Finding, FindingKind
 from webhook.common.findings.ring_codes import SLOW_START_ADVICE, WITHOUT_KEY, RingCode
 from webhook.common.names.rings import Ring
 from webhook.common.text import join_names
-from webhook.inject.annotations.binds import ServiceBind
-from webhook.rings.binds.problems import BindCause, BindProblem
 from webhook.rings.core.pods import RingPod, full_name
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.reporting.age import age_findings
 from webhook.rings.reporting.health import KeyProblem, NameSample, RingHealth, UnknownKey
-from webhook.rings.reporting.service_state import ServiceState
 
 _PROBE_ERRORS = {
     ProbeError.UNREACHABLE: (RingCode.CONTROLLER_BLOCKED, "connections from the controller time out or are rejected"),
@@ -26,57 +23,29 @@ _PROBE_ERRORS = {
     ProbeError.KEY: (RingCode.KEY_UNKNOWN, "the controller does not know the ring key"),
 }
 
-_BIND_PROBLEMS = {
-    BindCause.SERVICE_MISSING: (
-        RingCode.BOUND_SERVICE_MISSING,
-        "the Service {target} of the bind {bind} does not exist",
-    ),
-    BindCause.SERVICE_HEADLESS: (
-        RingCode.BOUND_SERVICE_HEADLESS,
-        "the Service {target} of the bind {bind} is headless",
-    ),
-    BindCause.PORT_MISSING: (
-        RingCode.BOUND_PORT_MISSING,
-        "the Service {target} of the bind {bind} has no port {exports}",
-    ),
-    BindCause.PORT_UNCLEAR: (
-        RingCode.EXPORT_MISSING,
-        "the bind {bind} needs port, and does not say which port of the Service {target} that is: {exports}",
-    ),
-    BindCause.EXPORT_MISSING: (
-        RingCode.EXPORT_MISSING,
-        "the bind {bind} needs {exports}, which neither the Service {target} nor [bind_exports.{bind}] provides",
-    ),
-    BindCause.FIRST_DEAD: (RingCode.FIRST_DEAD, "bind.{bind}.first is a former member of {target}"),
-    BindCause.GROUP_WITHOUT_PEERS: (
-        RingCode.BOUND_GROUP_WITHOUT_PEERS,
-        "the bind {bind} names the group {target}, whose pods have discovery services",
-    ),
-}
-
 
 def health_findings(ring: Ring, health: RingHealth, ring_pods: Sequence[RingPod] = ()) -> Iterator[Finding]:
     """Yield what is wrong with a ring's membership and leaders, and what keeps the controller from reaching it."""
     if health.stopped:
-        yield _finding_about(ring, health.stopped, RingCode.NO_ANSWER, "connections have just begun to fail")
+        yield finding_about(ring, health.stopped, RingCode.NO_ANSWER, "connections have just begun to fail")
     if health.lost:
-        yield _finding_about(ring, health.lost, RingCode.SPLIT, "running, but lost by the rest of the ring")
+        yield finding_about(ring, health.lost, RingCode.SPLIT, "running, but lost by the rest of the ring")
     if health.never_joined:
-        yield _finding_about(ring, health.never_joined, RingCode.NOT_JOINED, "running, but not a member yet")
+        yield finding_about(ring, health.never_joined, RingCode.NOT_JOINED, "running, but not a member yet")
     if health.merged:
         yield Finding(RingCode.MERGED, f"Supervisors of another ring have joined: {format_names(health.merged)}")
     if leaderless := [group for group, leader in health.leaders.items() if not leader]:
         yield Finding(RingCode.ELECTION_OPEN, f"no leader yet: {join_names(leaderless)}")
     if refusing := health.refused_token:
-        yield _finding_about(ring, refusing, RingCode.TOKEN_REFUSED, "the HTTP gateway refuses the managed token")
+        yield finding_about(ring, refusing, RingCode.TOKEN_REFUSED, "the HTTP gateway refuses the managed token")
     for error, pods in health.unreachable.items():
         if error is not ProbeError.KEY or pods.count > sum(key.pods.count for key in health.keys):
-            finding = _finding_about(ring, pods, *_PROBE_ERRORS[error])
+            finding = finding_about(ring, pods, *_PROBE_ERRORS[error])
             is_starting = error is ProbeError.CLOSED and _may_be_starting(finding, ring_pods)
             yield replace(finding, advice=SLOW_START_ADVICE) if is_starting else finding
     for key in health.keys:
         message, advice = _explain_unknown_key(key)
-        yield replace(_finding_about(ring, key.pods, RingCode.KEY_UNKNOWN, message), advice=advice)
+        yield replace(finding_about(ring, key.pods, RingCode.KEY_UNKNOWN, message), advice=advice)
     yield from age_findings(health, ring_pods)
 
 
@@ -115,50 +84,6 @@ def _grant_commands(key: UnknownKey) -> str:
     return f"{grant} && " + command("{} rolebinding {} --role={} {}", create, role, role, subject)
 
 
-def crash_loops(ring: Ring, state: ServiceState) -> Iterator[Finding]:
-    """Yield a finding for each service group whose service keeps restarting in some pods."""
-    for name, group in state.items():
-        if crashing := group.crashing:
-            message = describe_crash_loop(name, crashing.hook, crashing.crashes)
-            yield _finding_about(ring, crashing.pods, RingCode.CRASH_LOOP, message)
-
-
-def closed_ports(ring: Ring, state: ServiceState) -> Iterator[Finding]:
-    """Yield a finding for each service group with Ready pods that do not listen."""
-    for name, group in state.items():
-        for pods, code in (group.closed, RingCode.PORTS_CLOSED), (group.never_open, RingCode.PORTS_NOT_OPENED):
-            if pods:
-                yield _finding_about(ring, pods, code, f"Ready, but {name} refuses connections on every declared port")
-
-
-def bind_findings(ring: Ring, state: ServiceState) -> Iterator[Finding]:
-    """Yield a finding for each bind that the controller cannot make work."""
-    for group in state.values():
-        for problem, pods in group.binds.items():
-            yield describe_bind_problem(ring, problem, pods)
-
-
-def describe_bind_problem(ring: Ring, problem: BindProblem, pods: NameSample) -> Finding:
-    """Return the finding about one bind of some pods."""
-    finding = describe_bind(problem)
-    return replace(_finding_about(ring, pods, finding.kind, finding.message), advice=finding.advice)
-
-
-def describe_bind(problem: BindProblem) -> Finding:
-    """Return the finding about a bind, without its pods."""
-    code, template = _BIND_PROBLEMS[problem.cause]
-    message = template.format(bind=problem.bind, target=problem.target, exports=", ".join(problem.exports))
-    if problem.cause is BindCause.PORT_UNCLEAR and problem.exports:
-        example = ServiceBind(problem.bind, problem.target, port=problem.exports[0])
-        return Finding(code, message, advice=f"Name the port in habitat.sh/bind, as in {example}.")
-    return Finding(code, message)
-
-
-def describe_crash_loop(group: str, hook: str, crashes: int) -> str:
-    """Return the description of a crash loop that Events and `status` share."""
-    return f"the {hook} hook of {group} has exited at least {crashes} times in a row"
-
-
 def format_names(names: NameSample) -> str:
     """Return a sample of names for a message, such as "a, b, c and 4 more"."""
     omitted = names.count - len(names.first)
@@ -167,6 +92,6 @@ def format_names(names: NameSample) -> str:
     return f"{', '.join(names.first)} and {omitted} more" if names.first else f"{omitted}"
 
 
-def _finding_about(ring: Ring, pods: NameSample, code: FindingKind, message: str) -> Finding:
+def finding_about(ring: Ring, pods: NameSample, code: FindingKind, message: str) -> Finding:
     full_names = tuple(name if "/" in name else f"{ring.namespace}/{name}" for name in pods.first)
     return Finding(code, f"{format_names(pods)}: {message}", full_names)

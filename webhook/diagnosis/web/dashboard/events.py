@@ -1,4 +1,4 @@
-"""Read the controller's Events for the dashboard."""
+"""Turn the controller's Events into the list that the dashboard shows."""
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass

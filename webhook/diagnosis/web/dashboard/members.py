@@ -1,6 +1,5 @@
 """Describe one pod for the dashboard."""
 
-from collections import Counter
 from collections.abc import Sequence
 from typing import Any
 
@@ -8,7 +7,7 @@ from webhook.common.commands import Quoted, command
 from webhook.common.findings.model import Finding, Severity, Trait
 from webhook.diagnosis.status.report import PodState, PodStatus
 from webhook.diagnosis.status.startup import UnreadyContainer
-from webhook.rings.core.pods import RingPod, full_name
+from webhook.rings.core.pods import full_name
 
 _DESCRIPTIONS = {
     PodState.RUNNING: "The pod is Ready.",
@@ -24,8 +23,6 @@ _NO_KNOWN_PROBLEM = "No problem is known. A new pod needs a few seconds."
 
 _UNREADY = "not ready"
 """The state of a pod that is not Ready although its Supervisor runs."""
-
-_MAX_LABEL_LENGTH = 9
 
 
 def member_json(status: PodStatus, findings: Sequence[Finding]) -> dict[str, Any]:
@@ -83,13 +80,3 @@ def next_command(
         return f"{logs} --tail=50"
     previous = " --previous" if status.state is PodState.RESTARTING and container.restarts else ""
     return command("{} -c {} --tail=50", logs, container.name) + previous
-
-
-def short_labels(pods: Sequence[RingPod]) -> list[str]:
-    """Return a short name for each pod of a group: its last part, if that is unique."""
-    suffixes = [pod.name.rpartition("-")[2] for pod in pods]
-    count = Counter(suffixes)
-    return [
-        pod.name if len(pod.name) <= _MAX_LABEL_LENGTH or count[suffix] > 1 else f"…{suffix}"
-        for pod, suffix in zip(pods, suffixes, strict=True)
-    ]

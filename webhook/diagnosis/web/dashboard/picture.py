@@ -22,13 +22,14 @@ from webhook.diagnosis.status.startup import UnreadyContainer
 from webhook.diagnosis.status.workload_table import workload_table
 from webhook.diagnosis.unchecked import remarks
 from webhook.diagnosis.web.dashboard.events import ControllerEvent, newest_first
-from webhook.diagnosis.web.dashboard.members import member_json, next_command, short_labels, state_of
-from webhook.rings.core.pods import full_name, short_name
+from webhook.diagnosis.web.dashboard.members import member_json, next_command, state_of
+from webhook.rings.core.pods import RingPod, full_name, short_name
 from webhook.rings.leaders.record import Phase
 
 OVERVIEW = "overview"
 OUTSIDE = "outside"
 """The part for pods that are in no ring."""
+_MAX_LABEL_LENGTH = 9
 
 EMPTY = "empty"
 """The rating of a ring that has no pods, and so is neither healthy nor broken."""
@@ -172,7 +173,7 @@ def _group_json(
     peers: Mapping[str, Sequence[str]],
 ) -> dict[str, Any]:
     members = []
-    for pod, label in zip(pods, short_labels([p.pod for p in pods]), strict=True):
+    for pod, label in zip(pods, _short_labels([p.pod for p in pods]), strict=True):
         member = pod.pod
         findings = findings_by_pod.get(full_name(member), ())
         command = next_command(pod, findings, context.containers.get(member.uid), context.program) + context.connection
@@ -229,3 +230,13 @@ def _describe_key(key: KeyStatus) -> str:
     if not key.managed:
         return f"your own, Secret {key.secret}"
     return "managed" if key.presence in (Presence.PRESENT, Presence.UNCHECKED) else f"managed, {key.presence.value}"
+
+
+def _short_labels(pods: Sequence[RingPod]) -> list[str]:
+    """Return a short name for each pod of a group: its last part, if that is unique."""
+    suffixes = [pod.name.rpartition("-")[2] for pod in pods]
+    count = Counter(suffixes)
+    return [
+        pod.name if len(pod.name) <= _MAX_LABEL_LENGTH or count[suffix] > 1 else f"…{suffix}"
+        for pod, suffix in zip(pods, suffixes, strict=True)
+    ]

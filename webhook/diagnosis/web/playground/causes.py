@@ -10,10 +10,10 @@ from webhook.diagnosis.web.playground.added import Added
 from webhook.inject import fs_group, image_files
 from webhook.inject.annotations.binds import BINDS_VARIABLE, UID_VARIABLE
 from webhook.inject.annotations.config_from_env import LAUNCHER_VARIABLE
-from webhook.inject.annotations.consistency import config_variable
 from webhook.inject.annotations.context import ARGS, BUILT_IN, ENV, POD
 from webhook.inject.annotations.options import BY_NAME, FLAG_OPTIONS, LISTEN_OPTIONS, REGISTRY
 from webhook.inject.annotations.spec import SupervisorSpec
+from webhook.inject.annotations.supervisor_env import config_variable
 from webhook.inject.files import CONFIG_COPY_VOLUME, CONFIG_VOLUME, COPIER, FILES_VOLUME
 from webhook.inject.filesystem import WRITABLE_PATHS
 from webhook.inject.launch_script import SCRIPT_VOLUME

@@ -1,13 +1,16 @@
-"""The description of a service from which `new` writes a manifest: its ports, binds, configuration, and user."""
+"""The description of a service from which `new` writes a manifest."""
 
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
 from webhook.common.objects.raw import sequence, string
-from webhook.common.objects.volumes import data_folder
 from webhook.inject.annotations.toml_syntax import parse_toml
+from webhook.packages.images.habitat.data_folder_use import (
+    names_data_folder,
+    uses_data_folder,
+)
 from webhook.packages.images.habitat.data_hints import template_with_data_in_var
 from webhook.packages.images.habitat.plan_source import PlanSource
 from webhook.packages.images.habitat.ports import Port, find_ports, port_number
@@ -15,13 +18,6 @@ from webhook.packages.images.habitat.release import Package, Release
 from webhook.packages.images.habitat.reloading import BindUse
 
 DEFAULT_SHUTDOWN_SECONDS = 8
-_EXEC = re.compile(r"[ ;&)]exec ++(?:[0-9]?[<>]++&? *+\S++ *+){0,9}+[^ ;]")
-_COMPOSED_DATA_PATH = re.compile(r"""svc_path[ ~]*+\}*+["']?/data(?![\w.-])""")
-_MESSAGE = re.compile(r"""(echo|debug|printf) ++(?![=:]|["']?(?:\{\{|\$|/hab/))[^>|;&`]*+(?<!\\)(>&2)?""")
-_REDIRECTED_OUTPUT = re.compile(r"(?:[})]|done|fi) *+[>|]|exec ++1?>(?!&)")
-_TAG = re.compile(r"\{\{[^{}]*\}\}")
-_REFERENCE = re.compile(r"(?<![\w-])cfg((?:[./](?:[\w-]+|\[[^][]*\]))*)(?![\w-])")
-_SEGMENT = re.compile(r"""\["?([^]["]*)"?\]|([\w-]+)""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -133,46 +129,6 @@ def shutdown_timeout(declared: str, *, has_signal: bool) -> int | None:
     if re.fullmatch("[0-9]{1,9}", declared):
         return max(1, int(declared))
     return DEFAULT_SHUTDOWN_SECONDS if has_signal else None
-
-
-def uses_data_folder(text: str, service: str) -> bool:
-    """Return whether a plan, a hook, or a template refers to the service's data folder in a line that has an effect."""
-    code = "\n".join(_without_messages(text))
-    return names_data_folder(code, service) or any(map(_COMPOSED_DATA_PATH.search, _effective_lines(code)))
-
-
-def names_data_folder(text: str, service: str) -> bool:
-    """Return whether a template or a setting names the data folder by its variable, or by its full path."""
-    return any("svc_data_path" in line or data_folder(service) in line for line in _effective_lines(text))
-
-
-def _effective_lines(text: str) -> Iterable[str]:
-    # The script that `hab pkg build` writes for pkg_svc_run sets HOME to the data folder for every service.
-    return (line for line in text.splitlines() if not line.lstrip().startswith(("#", "export HOME=")))
-
-
-def _without_messages(text: str) -> Iterator[str]:
-    """Yield the lines of a script, except for commands that only print text for people.
-
-    The output of a function or of a redirected block may end up in a file, and so may a line that starts with a path.
-    """
-    lines = [line.strip() for line in text.splitlines()]
-    is_redirected, depth = any(map(_REDIRECTED_OUTPUT.match, lines)), 0
-    for line in lines:
-        depth = max(0, depth + line.endswith("{") - line.startswith("}"))
-        command = _MESSAGE.fullmatch(line) if line.count('"') % 2 == 0 and "$(" not in line else None
-        if not (command and (command[1] == "debug" or command[2] or not (is_redirected or depth))):
-            yield line
-
-
-def referenced_settings(templates: Iterable[str]) -> frozenset[tuple[str, ...]]:
-    """Return the path after each `cfg` in the tags of templates. An empty path stands for the whole configuration."""
-    return frozenset(
-        tuple(literal or name for literal, name in _SEGMENT.findall(path))
-        for template in templates
-        for tag in _TAG.findall(template)
-        for path in _REFERENCE.findall(tag)
-    )
 
 
 def parse_config(text: str) -> Mapping[str, Any] | None:

@@ -4,20 +4,14 @@ import re
 from collections.abc import Iterator, Sequence
 
 from webhook.packages.images.habitat.contents import PackageContents
+from webhook.packages.images.habitat.data_folder_use import names_data_folder, uses_data_folder
 from webhook.packages.images.habitat.data_hints import (
     follows_leader,
     restricts_data_folder,
     template_with_data_in_var,
     template_with_peers,
 )
-from webhook.packages.images.habitat.description import (
-    Description,
-    names_data_folder,
-    parse_config,
-    referenced_settings,
-    shutdown_timeout,
-    uses_data_folder,
-)
+from webhook.packages.images.habitat.description import Description, parse_config, shutdown_timeout
 from webhook.packages.images.habitat.hart import Hart
 from webhook.packages.images.habitat.ident import Ident
 from webhook.packages.images.habitat.ports import Port, find_ports, port_number
@@ -28,6 +22,7 @@ from webhook.packages.images.habitat.reloading import (
     template_with_host_names,
     template_with_own_members,
 )
+from webhook.packages.images.habitat.setting_references import referenced_settings
 from webhook.packages.images.habitat.unpack import SizeLimit, unpack
 
 _LISTENS_ON_LOOPBACK = re.compile(

@@ -1,4 +1,4 @@
-"""Find the most advanced copy, where the package can compare its copies.
+"""Gather the evidence of how advanced each copy is, where the package can compare its copies.
 
 A `health-check` hook may print a position, which the controller only has to read. The result of a `suitability` hook is
 visible only in an election. So all members are held, and those that may lead then stand for election in the next term,

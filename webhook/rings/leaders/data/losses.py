@@ -1,4 +1,4 @@
-"""Record the data that a crash or a wrong leader has erased (rule 5)."""
+"""Correct the record of a group after an event that may have erased data (rule 5 in `rules.py`)."""
 
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
