@@ -60,6 +60,15 @@ jobs:
         env:
           SUITES: ${{ matrix.suite }}
           KUBERNETES: ${{ matrix.kubernetes }}
+      - if: failure()
+        run: if [ -d build ]; then sudo chown -R "$USER" build; fi
+      - name: Keep the logs of a failure
+        if: failure()
+        uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        with:
+          name: logs-nightly-${{ matrix.suite }}
+          path: build/node-logs
+          if-no-files-found: ignore
 
   # The same build as in release.yaml. It starts the program on each platform.
   platforms:

@@ -103,7 +103,7 @@ def test_nightly_run_adds_the_tests_under_wine(tmp_path: Path) -> None:
     assert targets == sorted((*SUITES, "test-windows"))
     job = yaml.safe_load((ROOT / ".github" / "workflows" / "matrices.yaml").read_text())["jobs"]["nightly"]
     assert {*job["strategy"]["matrix"]["suite"], "test-faults"} == set(targets)
-    assert " NIGHTLY=1 " in job["steps"][-1]["run"]
+    assert any(" NIGHTLY=1 " in step.get("run", "") for step in job["steps"])
 
 
 def test_nightly_tests_name_tests_that_run_for_each_commit() -> None:

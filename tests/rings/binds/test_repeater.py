@@ -165,4 +165,4 @@ def test_exports_that_were_too_large_to_keep_come_from_the_provider(monkeypatch)
 def test_active_controller_keeps_its_views_although_each_round_stops_the_repetition():
     app = Outage().app
     app.runner.stop_repeating_binds()
-    assert all(map(app.runner._deliverer.views.of, app.result.supervisors))
+    assert all(map(app.runner._deliverer.poller.views.of, app.result.supervisors))

@@ -13,11 +13,11 @@ from testbed.supervisor.lab import STEP, A, B, C, D, Lab, elected, leader
 from webhook.rings.core.pods import RingPod
 from webhook.rings.gossip.reported import ReportedState, SupervisorIdentity
 from webhook.rings.gossip.rumors import ElectionRumor, Health
+from webhook.rings.leaders.cluster import Cluster
 from webhook.rings.leaders.evidence.votes import MAX_VOTERS_PROBED
 from webhook.rings.leaders.record import to_text
 from webhook.rings.leaders.state import ChangeReason
 from webhook.rings.leaders.timings import HANDOVER_DELAY
-from webhook.rings.leaders.tracker import Cluster
 from webhook.rings.messages import Message, MessageKind
 from webhook.rings.observation.client import Disconnect, ProbeError
 from webhook.rings.observation.registry import MAX_ENTRIES_PER_ROUND

@@ -16,9 +16,9 @@ from webhook.controller.leaders.staleness import match_api_server, read_claim
 from webhook.controller.metrics import ControllerMetrics
 from webhook.controller.rounds.feature import Rounds
 from webhook.rings.core.pods import RingPod, leader_groups
+from webhook.rings.leaders.cluster import Cluster
 from webhook.rings.leaders.evidence.status import can_lead
 from webhook.rings.leaders.record import Phase, from_text
-from webhook.rings.leaders.tracker import Cluster
 from webhook.rings.rounds.result import RoundResult
 
 

@@ -17,7 +17,7 @@ from webhook.controller.rounds.own_keys import OwnKeys
 from webhook.controller.rounds.workers import RoundWorkers
 from webhook.rings.binds.bound_services import FindService
 from webhook.rings.core.pods import RingPod
-from webhook.rings.leaders.tracker import Cluster
+from webhook.rings.leaders.cluster import Cluster
 from webhook.rings.rounds.result import RoundResult
 
 _SYNC_CHECK_SECONDS = 0.5

@@ -16,8 +16,8 @@ from webhook.common.runtime.log import Log, format_stack
 from webhook.controller.rounds.workers import RoundWorkers
 from webhook.rings.binds.bound_services import FindService
 from webhook.rings.core.pods import RingPod
+from webhook.rings.leaders.cluster import Cluster
 from webhook.rings.leaders.timings import HANDOVER_DELAY
-from webhook.rings.leaders.tracker import Cluster
 from webhook.rings.messages import MessageKind
 from webhook.rings.observation.client import SupervisorClient
 from webhook.rings.rounds.result import RoundResult

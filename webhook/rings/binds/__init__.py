@@ -1,8 +1,8 @@
 """Send each Supervisor the Service rumors that it needs, and that gossip brings late or never.
 
 Templates read other members from these rumors. There are three kinds, and one mechanism for all of them: `views` knows
-which rumors each Supervisor has, a planner returns those that it lacks, and `deliverer` puts that together. `changes`
-decides which services it checks again.
+which rumors each Supervisor has, a planner returns those that it lacks, and `deliverer` puts that together. `poller`
+keeps the views current, and `changes` decides which services it checks again.
 
 - `forwarding` repeats the rumors of real members, because a round of gossip grows with the age of a ring.
 - `first` replaces the member that a bind has as `first`, because a Supervisor keeps a dead one there. `serving` keeps

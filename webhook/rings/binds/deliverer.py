@@ -7,24 +7,21 @@ from functools import cache
 
 from webhook.rings.binds.backends import Backend, find_backend
 from webhook.rings.binds.bound_services import FindService
-from webhook.rings.binds.changes import ChangeWatch
 from webhook.rings.binds.first import GRACE_SECONDS, BoundGroup
 from webhook.rings.binds.forwarding import is_old, plan_copies
 from webhook.rings.binds.offers import Offer
+from webhook.rings.binds.poller import Poller
 from webhook.rings.binds.problems import BindCause, BindProblem
 from webhook.rings.binds.providers import providers_by_group
 from webhook.rings.binds.service_binds import plan_service_bind
-from webhook.rings.binds.views import View, Views
+from webhook.rings.binds.views import View
 from webhook.rings.core.pods import RingPod
-from webhook.rings.gossip.reported import Age
 from webhook.rings.messages import SETTLE_SECONDS, Message, MessageKind
-from webhook.rings.observation.client import SILENCE, ProbeError, RingKey, ring_key
+from webhook.rings.observation.client import SILENCE, RingKey, ring_key
 from webhook.rings.observation.registry import SupervisorRegistry
 from webhook.rings.observation.supervisors import LiveSupervisor, Observation, members_of
 
-_MAX_REPORTS_PER_ROUND = 8
 _MAX_WATCHED_PODS = 16
-_MIN_DELAY_SECONDS = 0.25
 
 
 class Deliverer:
@@ -32,98 +29,42 @@ class Deliverer:
 
     def __init__(self, registry: SupervisorRegistry, find_service: FindService) -> None:
         self._registry, self._find_service = registry, find_service
-        self._ages: dict[str, Age] = {}
+        self.poller = Poller(registry, find_service)
         self.forget()
 
     def forget(self) -> None:
         """Forget what the Supervisors have, because another controller may have sent them more."""
-        self.views, self._changes = Views(), ChangeWatch()
-        self._due_times: list[float] = []
+        self.poller.forget()
         self._first_pods: dict[str, RingPod] = {}
         self.problems: dict[str, list[BindProblem]] = {}
         """The problems that the last round has found, by pod uid."""
-
-    @property
-    def age(self) -> Age:
-        """What the ring remembers of former members. A new member has not heard of all of them yet."""
-        return max(self._ages.values(), key=lambda age: (age.entries, age.causes), default=Age())
 
     @property
     def first_pods(self) -> list[RingPod]:
         """Some of the pods that are `first` in a bind. Kubernetes notices the failure of their node too late."""
         return list(self._first_pods.values())[:_MAX_WATCHED_PODS]
 
-    def next_due(self, now: float) -> float | None:
-        """Return the seconds until a report or a check is due, or None if none is."""
-        return max(_MIN_DELAY_SECONDS, min(self._due_times) - now) if self._due_times else None
-
     def plan(self, observed: Observation, now: float, *, hurried: bool) -> list[Message]:
         """Return the messages that the Supervisors need. A `hurried` round checks no service for changes."""
-        self._count_former_members(observed.supervisors)
-        ring_is_old = is_old(self.age.members, len(members_of(observed.supervisors)))
+        self.poller.count_former_members(observed.supervisors)
+        ring_is_old = is_old(self.poller.age.members, len(members_of(observed.supervisors)))
         supervisors = [s for s in observed.supervisors if s.service]
         self._first_pods, self.problems = {}, {}
         if ring_is_old or any(s.service and s.service.binds for s in supervisors):
-            supervisors = self._refresh(supervisors, now, ring_is_old=ring_is_old, hurried=hurried)
+            supervisors = self.poller.refresh(supervisors, now, ring_is_old=ring_is_old, hurried=hurried)
             return self._plan_by_key(observed.pods, supervisors, now, ring_is_old=ring_is_old)
         self.forget()
         reporting = [s for s in supervisors if s.reported]
         if len(reporting) < 2:
             return []
-        self.views.update(reporting, now)
+        self.poller.views.update(reporting, now)
         repairs = self._plan_by_key(observed.pods, reporting, now, ring_is_old=False)
         self.forget()
         return repairs
 
     def record_sent(self, repairs: Iterable[Message], now: float) -> None:
         for repair in repairs:
-            self.views.record_sent(repair.recipient, repair.rumors, now)
-
-    def _count_former_members(self, supervisors: Iterable[LiveSupervisor]) -> None:
-        ages = {s.member_id: s.reported.age if s.reported else self._ages.get(s.member_id) for s in supervisors}
-        self._ages = {member_id: age for member_id, age in ages.items() if age and age.members}
-
-    def _refresh(
-        self, supervisors: Sequence[LiveSupervisor], now: float, *, ring_is_old: bool, hurried: bool
-    ) -> list[LiveSupervisor]:
-        """Check the services and read the reports that are due, and return the Supervisors that still answer."""
-        groups = self._groups_in_binds(supervisors)
-        self._changes.update(groups, now)
-        if not hurried and (due := self._changes.take_due(now)):
-            self._registry.verify(due, now)
-            services = {s.member_id: s.service for s in self._registry.supervisors}
-            supervisors = [replace(s, service=services[s.member_id]) for s in supervisors if s.member_id in services]
-            groups = self._groups_in_binds(supervisors)
-            self._changes.update(groups, now)
-        self.views.update(supervisors, now)
-        needed = supervisors if ring_is_old else [s for group in groups for s in group]
-        due_times = self.views.due_times(needed, now)
-        unread = {s.pod.uid: s for s in reversed(needed) if due_times.get(s.member_id, now + 1) <= now}
-        pods = [supervisor.pod for supervisor in unread.values()][:_MAX_REPORTS_PER_ROUND]
-        for uid, response in self._registry.fetch_states(pods).items():
-            if isinstance(response, ProbeError):
-                self._registry.mark_unreachable(uid, response, now)
-            else:
-                self.views.read(unread[uid], response, now)
-                self._ages[unread[uid].member_id] = response.age
-        self._due_times = [*self.views.due_times(needed, now).values(), *self._changes.due_times()]
-        return list(supervisors)
-
-    def _groups_in_binds(self, supervisors: Sequence[LiveSupervisor]) -> list[list[LiveSupervisor]]:
-        """Return the members of each service group that has a bind, or that one leads to."""
-        groups: dict[str, list[LiveSupervisor]] = defaultdict(list)
-        for supervisor in supervisors:
-            groups[supervisor.service.group if supervisor.service else ""].append(supervisor)
-        names = {name for s in supervisors if s.service and s.service.binds for name in s.service.groups}
-        targets = {(bind.namespace, bind.service) for s in supervisors for bind in s.pod.service_binds}
-        services = list(filter(None, (self._find_service(*target) for target in targets)))
-
-        def is_selected(pod: RingPod) -> bool:
-            return any(service.may_lead_to(pod.namespace, pod.selectable) for service in services)
-
-        return [
-            members for name, members in groups.items() if name in names or any(is_selected(m.pod) for m in members)
-        ]
+            self.poller.views.record_sent(repair.recipient, repair.rumors, now)
 
     def _plan_by_key(
         self, pods: Sequence[RingPod], supervisors: Iterable[LiveSupervisor], now: float, *, ring_is_old: bool
@@ -141,14 +82,14 @@ class Deliverer:
     ) -> Iterator[Message]:
         """Yield the messages for Supervisors that have the same key."""
         ring_members = members_of(supervisors)
-        providers = providers_by_group(ring_members, self.views)
+        providers = providers_by_group(ring_members, self.poller.views)
         without_peers = {pod.service_group for pod in pods if pod.live and not pod.gossips}
 
         @cache
         def backend(namespace: str, name: str, port: str) -> Backend:
             key = ring_key(self._registry.client, supervisors[0].pod)
             with_key = (pod for pod in pods if ring_key(self._registry.client, pod) == key)
-            return find_backend(self._find_service(namespace, name), port, with_key, supervisors, self.views)
+            return find_backend(self._find_service(namespace, name), port, with_key, supervisors, self.poller.views)
 
         @cache
         def bound_group(name: str) -> BoundGroup:
@@ -158,7 +99,7 @@ class Deliverer:
             )
 
         for consumer in supervisors:
-            if (view := self.views.of(consumer)) is None or consumer.service is None:
+            if (view := self.poller.views.of(consumer)) is None or consumer.service is None:
                 continue
             yield from plan_copies(consumer, view, providers, ring_is_old=ring_is_old)
             targets = {bind.group(consumer.pod.uid): bind for bind in consumer.pod.service_binds}

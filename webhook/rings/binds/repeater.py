@@ -74,10 +74,10 @@ class BindRepeater:
                 continue
             known = self._consumers[pod.uid]
             known.polled_at, known.process = now, response.process or _NO_PROCESS
-            self._deliverer.views.expire(due[pod], now - REPORT_SECONDS if known.process.pid else now)
+            self._deliverer.poller.views.expire(due[pod], now - REPORT_SECONDS if known.process.pid else now)
 
     def _rumors_of(self, consumer: LiveSupervisor) -> dict[str, ServiceRumor]:
-        view, pod = self._deliverer.views.of(consumer), consumer.pod
+        view, pod = self._deliverer.poller.views.of(consumer), consumer.pod
         groups = (bind.group(pod.uid) for bind in pod.service_binds)
         return {group: own for group in groups if view and (own := view.group(group).own)}
 

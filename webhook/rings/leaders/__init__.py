@@ -9,6 +9,7 @@ observation and a `state`, of which the `record` is stored, into a decision. Eac
 4. `effects` says what is sent, and which pods have the labels.
 
 The machine leaves the first election of a group to `self_election`. A controller without the Lease runs `standby`
-instead. `tracker` runs either for each group of a ring, and does the I/O. `pace` says when the next round runs. `terms`
-numbers the elections, `timings` has all times, and `switchover` defines the requests of users.
+instead. `tracker` runs either for each group that `group_builder` assembles. These two do the I/O, through `cluster`.
+`pace` says when the next round runs. `terms` numbers the elections, `timings` has all times, and `switchover` defines
+the requests of users.
 """

@@ -1,20 +1,22 @@
 """Drive the state machine of each leader group of a ring, from one round to the next."""
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import partial
 
-from webhook.common.names.rings import Ring
 from webhook.rings.core.pods import RingPod, leader_groups
 from webhook.rings.gossip.rumors import Health
 from webhook.rings.leaders import record as records
-from webhook.rings.leaders import standby, timings
+from webhook.rings.leaders import standby
 from webhook.rings.leaders.changes import failover
-from webhook.rings.leaders.data import edits, in_sync, restores
+from webhook.rings.leaders.cluster import Cluster
+from webhook.rings.leaders.data import restores
 from webhook.rings.leaders.evidence import status
 from webhook.rings.leaders.evidence.group import Group
 from webhook.rings.leaders.evidence.member import Member
 from webhook.rings.leaders.evidence.readiness import Readiness
-from webhook.rings.leaders.evidence.votes import VoteCache, count_votes
+from webhook.rings.leaders.evidence.votes import VoteCache
+from webhook.rings.leaders.group_builder import GroupBuilder
 from webhook.rings.leaders.machine import decide
 from webhook.rings.leaders.pace import pace_after
 from webhook.rings.leaders.record import NO_RECORD, Phase, Record
@@ -22,30 +24,7 @@ from webhook.rings.leaders.state import Decision, GroupState, Leadership, Prereq
 from webhook.rings.leaders.terms import Term
 from webhook.rings.messages import Message
 from webhook.rings.observation.registry import SupervisorRegistry, still_runs
-from webhook.rings.observation.supervisors import LiveSupervisor, Observation, by_group
-
-_MAX_CLAIMS_PER_ROUND = 32
-
-
-def _no_log(*_: object, **__: object) -> None:
-    """Discard a line of the log."""
-
-
-@dataclass(frozen=True, slots=True)
-class Cluster:
-    """What the state machine needs from the controller, apart from the pods."""
-
-    is_current: Callable[[Sequence[RingPod]], bool] = lambda _: True
-    """This confirms that the API server has the pods of a group as they are given. A watch can be stale."""
-    read_claim: Callable[[str, str], restores.Claim] = lambda _namespace, _name: restores.Claim()
-    service_created: Callable[[Ring], float] = lambda _ring: 0.0
-    """This returns when the Service with the records of a ring was created, or 0 if there is none."""
-    log: Callable[..., None] = _no_log
-    store_record: Callable[[Ring, str, Record], bool] = lambda _ring, _group, _record: True
-    """This writes the record of a group at once. It returns False to try again, and True even after a refusal."""
-    related: Callable[[Sequence[RingPod]], tuple[Sequence[RingPod], edits.Records]] = lambda _: ((), {})
-    """This returns the other pods of the same workloads, and the records of the groups that may have their data."""
-    is_shared: Callable[[Ring], bool] = lambda _: False
+from webhook.rings.observation.supervisors import Observation
 
 
 @dataclass(eq=False)
@@ -59,15 +38,17 @@ class LeaderTracker:
     _states: dict[str, GroupState] = field(default_factory=dict)
     _reasons: dict[str, tuple[Phase, str]] = field(default_factory=dict)
     _answering_leaders: dict[str, Member] = field(default_factory=dict)
-    _claims: dict[tuple[str, str], tuple[float, restores.Claim]] = field(default_factory=dict)
     _stored: tuple[str, Mapping[str, Record]] = ("", {})
+
+    def __post_init__(self) -> None:
+        self._builder = GroupBuilder(self.registry, self.cluster, self.votes)
 
     def decide(self, observed: Observation, stored: str, now: float) -> dict[str, Leadership]:
         """Return what each group needs. `stored` is the annotation with the records, for groups without a state."""
         pods = leader_groups(observed.pods)
         self._states = {name: self._state(name, stored) or self._take_over(stored, pods[name], now) for name in pods}
-        self._claims = {key: entry for key, entry in self._claims.items() if now - entry[0] < timings.CLAIM_CACHE}
-        decided = {group.name: self._decide(group) for group in self._groups(observed, pods, stored, now)}
+        self._builder.expire_claims(now)
+        decided = {group.name: self._decide(group) for group in self._groups(observed, stored, now)}
         self._reasons = {name: self._reasons[name] for name in pods}
         self._answering_leaders = {name: m for name, m in self._answering_leaders.items() if name in pods}
         return decided
@@ -80,7 +61,7 @@ class LeaderTracker:
             has_leader = any(pod.leader_label and pod.switchover is None for pod in pods[name])
             if state.record.may_change_roles or not has_leader:
                 self.registry.record_gap_in_roles((pod.uid for pod in pods[name]), now)
-        groups = self._groups(observed, pods, stored, now)
+        groups = self._groups(observed, stored, now)
         result = {group.name: standby.stand_by(group, self._states[group.name].record) for group in groups}
         self.forget()
         return result
@@ -93,6 +74,10 @@ class LeaderTracker:
         for message in sent:
             if state := self._states.get(name := message.recipient.pod.service_group):
                 self._states[name] = state.after_sending(message, now)
+
+    def _groups(self, observed: Observation, stored: str, now: float) -> Iterable[Group]:
+        current = {name: state.record for name, state in self._states.items()}
+        return self._builder.groups(observed, current, partial(self._stored_record, stored), now)
 
     def _stored_record(self, text: str, name: str) -> Record:
         if self._stored[0] != text:
@@ -119,7 +104,7 @@ class LeaderTracker:
     def _decide(self, group: Group) -> Leadership:
         """Run the state machine, and run it again whenever a prerequisite of its decision has been met."""
         before, pods = self._states[group.name], [member.pod for member in group.members]
-        self._add_claims(group, group.predecessor.record if group.predecessor else before.record)
+        self._builder.add_claims(group, group.predecessor.record if group.predecessor else before.record)
         decision = decide(group, before, self.handover_delay)
         if decision.prerequisite is Prerequisite.CONFIRM_PODS:
             group.ended_leader_answers = self._ended_leader_answers(group)
@@ -153,62 +138,6 @@ class LeaderTracker:
             return False
         reports = (member.supervisor.reported for member in group.reporting if member.supervisor)
         return still_runs(last.member_id, last.pod, self.registry.client.identify(last.pod), reports)
-
-    def _add_claims(self, group: Group, record: Record) -> None:
-        pods = [member.pod for member in group.members]
-        needed = dict.fromkeys((*in_sync.claims_to_read(group, record), *restores.claims_to_read(pods)))
-        keys = list(needed)[:_MAX_CLAIMS_PER_ROUND]
-        for key in keys:
-            if key not in self._claims:
-                self._claims[key] = group.now, self.cluster.read_claim(*key)
-        claims = {key: self._claims[key][1] for key in keys}
-        served_at = restores.last_served(pods, [record]) if claims else 0.0
-        group.restored_claims = frozenset(key for key, claim in claims.items() if claim.is_restored_after(served_at))
-        stored_at = self.cluster.service_created(pods[0].ring) if claims and pods[0].ring else 0.0
-        group.claims_created = restores.creation_times(claims, record, stored_at)
-
-    def _groups(
-        self, observed: Observation, pods: Mapping[str, Sequence[RingPod]], stored: str, now: float
-    ) -> Iterable[Group]:
-        answering = {s.pod.uid: s for s in (*observed.voters, *observed.terminating)}
-        voters = by_group(self.votes.with_cached_votes(observed.voters, now)) if pods else {}
-        ring_size = sum(status.is_running(pod) for pod in observed.pods)
-        for name, group_pods in sorted(pods.items()):
-            reports = [s for pod in group_pods if (s := answering.get(pod.uid)) and s.reported]
-            ids_by_address = _ids_by_address(reports) if any(pod.uid not in answering for pod in group_pods) else {}
-            members = [self._member(pod, answering.get(pod.uid), ids_by_address) for pod in group_pods]
-            ended = [member.pod.uid for member in members if not member.may_run]
-            group = Group(
-                name=name,
-                members=members,
-                now=now,
-                votes=count_votes(voters.get(name, ()), group_pods, now, ended),
-                ended=observed.ended,
-                ring_size=ring_size,
-                ring=answering,
-                ring_pods=observed.pods,
-                stored_voters=self._stored_record(stored, name).voters,
-                has_key=all(map(self.registry.client.can_send, group_pods)),
-            )
-            if not group.members_elect and edits.may_have_predecessor(group, record := self._states[name].record):
-                group.predecessor = edits.find_predecessor(group, record, *self.cluster.related(group_pods))
-            yield group
-
-    def _member(self, pod: RingPod, supervisor: LiveSupervisor | None, ids_by_address: Mapping[str, str]) -> Member:
-        known = self.registry.last_known(pod.uid)
-        member_id = known.member_id
-        if not member_id and known.unreachable_since is not None:  # It has never answered this controller.
-            record = self._states[pod.service_group].record
-            copies = (record.leader, *record.in_sync)
-            same = (c.member_id for c in copies if c and status.shows_container_of(pod, c))
-            member_id = next(same, "") or ids_by_address.get(pod.address, "")
-        return Member(pod, supervisor, **vars(replace(known, member_id=member_id)))
-
-
-def _ids_by_address(supervisors: Sequence[LiveSupervisor]) -> dict[str, str]:
-    """Return the member that is most alive at each address, according to the first of these reports."""
-    entries = supervisors[0].reported.members.items() if supervisors and supervisors[0].reported else ()
-    return {entry.address: member_id for member_id, entry in sorted(entries, key=lambda item: -item[1].health)}
 
 
 def _leadership(group: Group, decision: Decision) -> Leadership:

@@ -156,7 +156,7 @@ class Deliveries:
 
     def _has_binds(self, member: LiveSupervisor) -> bool:
         """Return whether a member knows a running provider for each bind. For a Service, that is the member itself."""
-        view = self._binds.views.of(member)
+        view = self._binds.poller.views.of(member)
         return all(
             view is not None
             and _is_satisfied(bind, view)
@@ -169,7 +169,7 @@ class Deliveries:
         is_strict = bool(binds and member.service and member.service.has_strict_binds)
         if not is_strict or (pod.has_been_ready and pod.has_readiness_probe) or may_be_waiting(pod, now):
             return True
-        view = self._binds.views.of(member)
+        view = self._binds.poller.views.of(member)
         return view is not None and all(_is_satisfied(bind, view) for bind in binds)
 
     def _ends_wait_early(self, message: Message, now: float) -> bool:

@@ -12,9 +12,10 @@ from webhook.rings.binds.forwarding import is_old
 from webhook.rings.binds.repeater import BindRepeater
 from webhook.rings.core.pods import RingPod
 from webhook.rings.healing.planner import plan_repairs
+from webhook.rings.leaders.cluster import Cluster
 from webhook.rings.leaders.state import Leadership
 from webhook.rings.leaders.timings import HANDOVER_DELAY
-from webhook.rings.leaders.tracker import Cluster, LeaderTracker
+from webhook.rings.leaders.tracker import LeaderTracker
 from webhook.rings.messages import Message, MessageHistory, MessageKind
 from webhook.rings.observation.client import Disconnect, MapPods, SupervisorClient
 from webhook.rings.observation.containers import ContainerHistory
@@ -100,7 +101,7 @@ class RoundRunner:
             self._deliveries.after_elections(observed, delivered, is_allowed, now, hurried=is_hurried)
         self._schedule.update(observed, planned + delivered.planned, sent, leadership)
         due = self._schedule.next_due(), self._registry.next_due(now, hurried=self._schedule.is_hurried)
-        delays = [delay for delay in (*due, self._deliverer.next_due(now)) if delay is not None]
+        delays = [delay for delay in (*due, self._deliverer.poller.next_due(now)) if delay is not None]
         unreachable = self._registry.unreachable | delivered.errors | errors
         is_idle = standby and not repeats_binds and all(group.settled for group in leadership.values())
         requeue_after = None if is_idle else min(delays, default=None)
@@ -117,7 +118,7 @@ class RoundRunner:
             closed_ports=closed_ports,
             refused_ports=self._port_samples.check(observed.pods, answering, now),
             bind_problems=self._deliverer.problems,
-            age=self._deliverer.age,
+            age=self._deliverer.poller.age,
             applied=self._deliveries.applied.summaries,
             without_values=self._deliveries.without_values(members, now, hurried=standby or self._schedule.is_hurried),
         )
@@ -135,7 +136,7 @@ class RoundRunner:
 
     def _plan_repairs(self, observed: Observation, leadership: Mapping[str, Leadership], now: float) -> list[Message]:
         ended = set(observed.ended).difference(*(group.not_departing for group in leadership.values()))
-        ring_is_old = is_old(self._deliverer.age.members, len(observed.supervisors))
+        ring_is_old = is_old(self._deliverer.poller.age.members, len(observed.supervisors))
         departed = self._history.recently_departed(now, ring_is_old=ring_is_old)
         repairs = plan_repairs(observed.supervisors, ended, departed, single_pod=len(observed.pods) == 1)
         repairs = list(filter(_involves_no_separated_member(leadership), repairs))

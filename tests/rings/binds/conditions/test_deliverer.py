@@ -68,7 +68,7 @@ def test_young_ring_without_binds_costs_no_request_and_keeps_no_state():
     ring = Ring(member(1), member(2))
     ring.plan(probed=False)
     ring.plan(ROUTINE_CHECK_SECONDS, probed=False)
-    assert (ring.asked, ring.registry.verify.called, ring.deliverer.next_due(NOW)) == ([], False, None)
+    assert (ring.asked, ring.registry.verify.called, ring.deliverer.poller.next_due(NOW)) == ([], False, None)
 
 
 def test_young_ring_without_binds_still_gets_the_rumors_that_its_probes_show_as_lost():
@@ -78,7 +78,7 @@ def test_young_ring_without_binds_still_gets_the_rumors_that_its_probes_show_as_
 def test_groups_without_a_live_member_do_not_age_a_ring_that_has_no_former_member():
     ring = Ring(with_report(member(1), age=Age(groups=3)), OTHER)
     ring.plan()
-    assert ring.deliverer.age == Age()
+    assert ring.deliverer.poller.age == Age()
 
 
 def test_old_ring_stays_old_between_probes_and_has_all_of_its_members_read():
@@ -86,7 +86,7 @@ def test_old_ring_stays_old_between_probes_and_has_all_of_its_members_read():
     ring.plan()
     ring.deliverer.forget()
     ring.plan(probed=False)
-    assert (sorted(ring.asked), ring.deliverer.age.members) == (["web-1", "web-5"], 100)
+    assert (sorted(ring.asked), ring.deliverer.poller.age.members) == (["web-1", "web-5"], 100)
 
 
 @pytest.mark.parametrize("consumer", [group_consumer(), service_consumer()], ids=["group", "Service"])
@@ -107,7 +107,7 @@ def test_consumer_whose_report_fails_is_marked_and_asked_again_soon():
     ring = Ring(service_consumer())
     ring.responses = {pod.uid: ProbeError.CLOSED for pod in ring.pods}
     assert not ring.plan(probed=False)
-    assert (ring.registry.mark_unreachable.call_count, ring.deliverer.next_due(NOW)) == (1, 0.25)
+    assert (ring.registry.mark_unreachable.call_count, ring.deliverer.poller.next_due(NOW)) == (1, 0.25)
 
 
 @pytest.mark.parametrize(("seconds", "hurried", "checks"), [(1, False, 0), (15, True, 0), (15, False, 1)])
@@ -123,7 +123,7 @@ def test_check_that_finds_a_change_has_the_report_read_again():
     ring.plan()
     ring.registry.supervisors = [with_digest(service_consumer(), 1)]
     ring.plan(ROUTINE_CHECK_SECONDS, probed=False)
-    assert ring.deliverer.next_due(NOW + ROUTINE_CHECK_SECONDS) == SETTLE_SECONDS
+    assert ring.deliverer.poller.next_due(NOW + ROUTINE_CHECK_SECONDS) == SETTLE_SECONDS
 
 
 @pytest.mark.parametrize("found", [[], [replace(service_consumer(), service=None)]], ids=["gone", "no service"])
