@@ -10,7 +10,7 @@ from webhook.common.findings.model import Finding
 from webhook.common.names.keys import LAUNCH_SCRIPT, PREFIX
 from webhook.common.objects.raw import annotations_of, containers_of, mapping, string
 from webhook.common.objects.volumes import data_folder, is_persistent
-from webhook.inject.launch_script import SCRIPT_VOLUME
+from webhook.inject.launch_obstacles import SCRIPT_VOLUME
 from webhook.inject.record import InjectionRecord
 from webhook.inject.script_facts import ScriptFacts
 from webhook.inject.volumes import mounts_by_path

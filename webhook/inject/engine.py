@@ -20,6 +20,7 @@ from webhook.inject import (
     image_files,
     indirect_values,
     init_containers,
+    launch_obstacles,
     launch_script,
     lifecycle,
     member_dns,
@@ -318,7 +319,7 @@ class _Injection:
         files.prepare(spec, self.pod, self.context.claim_templates, storage, collector, once=copies_once)
         membership.prepare(spec, storage)
         copy_shell = image_files.shell_for_copy(spec.options, shell, identity, storage)
-        can_launch = launch_script.can_run(container)
+        can_launch = launch_obstacles.can_run(container)
         home = filesystem.prepare(
             identity, spec.service, storage, has_copy=bool(copy_shell), has_launch_script=can_launch
         )

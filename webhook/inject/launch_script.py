@@ -18,7 +18,6 @@ from typing import Any
 
 from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.keys import AWAITED_MEMBERS, LAUNCH_SCRIPT
-from webhook.common.objects.raw import annotations_of, mapping, sequence, string
 from webhook.inject import lifecycle, ring_wait, saved_state, volume_owner
 from webhook.inject.annotations.config_from_env import (
     CONFIG_FROM_ENV,
@@ -33,20 +32,22 @@ from webhook.inject.annotations.variables import escape_references
 from webhook.inject.annotations.wrapper import ENTRYPOINT
 from webhook.inject.config_step import config_step
 from webhook.inject.image_files import Copy
+from webhook.inject.launch_obstacles import (
+    SCRIPT_PATH,
+    SCRIPT_VOLUME,
+    bypasses_hab,
+    find_obstacle,
+    overrides,
+)
 from webhook.inject.patch import Patch
 from webhook.inject.pod_data import Declaration
 from webhook.inject.script_facts import ScriptFacts
 from webhook.inject.scripts import Script
-from webhook.inject.shell import DEFAULT_PATH, SHOW_SHELL, Shell, find_shell
+from webhook.inject.shell import DEFAULT_PATH, Shell
 from webhook.inject.target import Target
 from webhook.inject.volumes import Storage
 
-SCRIPT_VOLUME = "habitat-launch-script"
-SCRIPT_PATH = f"/{SCRIPT_VOLUME}/launch"
-
 _ABSOLUTE_PATH = re.compile(r"/[\w./+-]{1,120}", re.ASCII)
-_BYPASSES_HAB = re.compile(r"(?<![\w.-])hab-(?:launch|sup)(?![\w./-])")
-_OWN_SHARED_MEMORY = "mount an emptyDir with medium: Memory at /dev/shm"
 _SCRIPT, _LAUNCH, _LAUNCH_AND_STOP = Script("launch.sh"), Script("launch-hab.sh"), Script("launch-stop.sh")
 
 Fields = Mapping[str, Any]
@@ -70,7 +71,7 @@ def prepare(
     is_replicated = Declaration.of(options).is_replicated
     on_volume = saved_state.must_discard(options, pod_spec, storage)
     would_resume = is_replicated and on_volume
-    path, obstacle = shell.path, _obstacle(container, has_shell=bool(shell.path))
+    path, obstacle = shell.path, find_obstacle(container, has_shell=bool(shell.path))
     waits = spec.waits_for_ring and ring_wait.can_wait(spec, pod_spec, storage, obstacle, collector)
     stop = lifecycle.stop_on_signal(target, pod_spec, spec, obstacle, rules, collector)
     if obstacle:
@@ -117,46 +118,16 @@ def prepare(
     return {LAUNCH_SCRIPT: script}
 
 
-def obstacle_in(pod: Fields, container: Fields) -> str:
-    """Return how to change an injected member of a leader group so that it gets the whole script, or "" if it would."""
-    pod_spec, has_script = mapping(pod, "spec"), bool(string(annotations_of(pod), LAUNCH_SCRIPT))
-    if obstacle := _obstacle(container, has_shell=has_script or bool(find_shell(container).path)):
-        return obstacle
-    return "" if saved_state.has_own_shared_memory(container, pod_spec) else _OWN_SHARED_MEMORY
-
-
-def can_run(container: Fields) -> bool:
-    """Return whether a container with a shell would run the script."""
-    return not _obstacle(container, has_shell=True)
-
-
-def _obstacle(container: Fields, *, has_shell: bool) -> str:
-    if _overrides(container, LAUNCHER_VARIABLE, SCRIPT_PATH):
-        return f"remove {LAUNCHER_VARIABLE} from env"
-    if _bypasses_hab(container):
-        return f"let the command run `hab sup run` or {ENTRYPOINT}"
-    return "" if has_shell else SHOW_SHELL
-
-
 def _check_container(spec: SupervisorSpec, container: Fields, collector: ProblemCollector) -> None:
     """Report a container that would not run the script, or not give it the template."""
     for name, value in desired_variables(spec).items():
-        if _overrides(container, name, value):
+        if overrides(container, name, value):
             collector.add_problem(
                 CONFIG_FROM_ENV, f"env sets {name}, which the annotation needs", "remove the variable"
             )
-    if _bypasses_hab(container):
+    if bypasses_hab(container):
         what = "the container's own command starts the Supervisor without hab"
         collector.add_problem(CONFIG_FROM_ENV, what, f"let it run `hab sup run` or {ENTRYPOINT}")
-
-
-def _overrides(container: Fields, name: str, value: str) -> bool:
-    return any(entry.get("name") == name and entry.get("value") != value for entry in sequence(container, "env"))
-
-
-def _bypasses_hab(container: Fields) -> bool:
-    command = sequence(container, "command")
-    return bool(command and _BYPASSES_HAB.search(" ".join([*command, *sequence(container, "args")])))
 
 
 def desired_variables(spec: SupervisorSpec) -> dict[str, str]:

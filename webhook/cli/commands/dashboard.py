@@ -85,7 +85,7 @@ class DashboardWatcher:
         self._page_context = partial(PageContext, cluster=name, program=program, connection=connection)
         self._following = RingWatcher(cluster)
         self._events: list[Informer[ControllerEvent]] = []
-        if cluster.may_list("events"):
+        if cluster.access.may_list("events"):
             self._events = [
                 self._following.watch("events", parse_event, name=component, fields=f"reportingComponent={component}")
                 for component in CONTROLLERS

@@ -54,7 +54,7 @@ def status(output: str, *, watch: bool, **options: Any) -> None:
             _watch(cluster, printer)
         report = cluster.report(cluster.read())
         if not report.rings and not report.outside:
-            cluster.require_namespace()
+            cluster.access.require_namespace()
         printer.show(report, cluster.now)
         if has_errors(report.all_findings):
             click.get_current_context().exit(EXIT_ERRORS_FOUND)

@@ -21,8 +21,7 @@ from webhook.diagnosis.status.report import (
     RingStatus,
 )
 from webhook.rings.core.pods import RingPod, short_name
-from webhook.rings.reporting.health import RingHealth
-from webhook.rings.reporting.health_findings import format_names
+from webhook.rings.reporting.health import RingHealth, format_names
 
 _BRANCH, _LAST_BRANCH, _STEM, _BLANK = "├─ ", "└─ ", "│  ", "   "
 _SHORT_GENERATION_LENGTH = 8

@@ -1,7 +1,7 @@
 """Build the report on rings from a cluster, for `status`, `ring`, `doctor`, and the dashboard."""
 
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import AbstractContextManager, contextmanager
+from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import islice
@@ -11,8 +11,6 @@ from webhook.common.findings.model import Finding
 from webhook.common.kube.client import Client
 from webhook.common.kube.errors import none_on_status
 from webhook.common.names.rings import Ring
-from webhook.common.runtime.errors import CommandError
-from webhook.diagnosis.cluster.api_errors import api_errors
 from webhook.diagnosis.cluster.connection import connect
 from webhook.diagnosis.cluster.evidence import with_dependencies
 from webhook.diagnosis.cluster.injection_off import injection_off_findings
@@ -24,9 +22,10 @@ from webhook.diagnosis.cluster.pod_logs import MAX_LOGS, ObservedPod
 from webhook.diagnosis.cluster.reach import InstallationReach
 from webhook.diagnosis.cluster.reads import Object, Reads
 from webhook.diagnosis.cluster.refusals import read_refusals
+from webhook.diagnosis.cluster.scope_access import ScopeAccess
 from webhook.diagnosis.cluster.unready_pods import UnreadyPods
 from webhook.diagnosis.explain.resources import NETWORK_POLICY, SECRET, SERVICE, WITH_ROLLOUTS, Resource
-from webhook.diagnosis.queries import collection_path, list_objects, read_namespace, server_time
+from webhook.diagnosis.queries import list_objects, server_time
 from webhook.diagnosis.status import client_services, network_policies, redaction
 from webhook.diagnosis.status.examine import build_report, managed_keys, rings_with_unknown_peers
 from webhook.diagnosis.status.failed_creates import failed_create_findings
@@ -42,7 +41,7 @@ from webhook.diagnosis.status.workload_object import WorkloadObject
 from webhook.diagnosis.status.workloads import with_workloads
 from webhook.diagnosis.unchecked import Unchecked
 from webhook.inject.membership import RING_LABEL
-from webhook.rings.core.pods import SELECTOR, RingPod, full_name
+from webhook.rings.core.pods import RingPod, full_name
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -73,15 +72,18 @@ class RingReader:
     def __init__(self, client: Client, options: RingOptions) -> None:
         self.client, self.reads = client, Reads(client)
         self.scope = Scope("" if options.all_namespaces else options.namespace or client.namespace, options.shared)
+        self.access = ScopeAccess(client, self.reads, self.scope)
         self._reach, self._unready = InstallationReach(self.reads, self.scope), UnreadyPods(self.reads)
 
     def read(self) -> RingObjects:
         """Read all pods and Services once."""
-        with self._list_errors("pods"):
-            listed = (raw for labels in SELECTORS for raw in list_objects(self.client, self.path("pods"), labels))
+        with self.access.list_errors("pods"):
+            listed = (
+                raw for labels in SELECTORS for raw in list_objects(self.client, self.access.path("pods"), labels)
+            )
             pods = unique_pods(map(observe_pod, listed))
-        with self._list_errors("services"):
-            services = map(client_services.projection, list_objects(self.client, self.path("services")))
+        with self.access.list_errors("services"):
+            services = map(client_services.projection, list_objects(self.client, self.access.path("services")))
             return RingObjects(pods, none_on_status(lambda: list(filter(None, services)), 403))
 
     def report(self, objects: RingObjects, *, with_evidence: bool = True, with_defaults: bool = True) -> RingReport:
@@ -149,40 +151,10 @@ class RingReader:
         """The API server's time, in seconds since the epoch."""
         return server_time(self.client).timestamp()
 
-    def path(self, resource: str) -> str:
-        """Return the path of a collection of the core API within the scope."""
-        return collection_path("/api/v1", resource, self.scope.namespace)
-
-    def may_list(self, resource: str) -> bool:
-        """Return whether the user can list a core resource within the scope."""
-        with self._list_errors(resource):
-            return none_on_status(lambda: next(self.client.list(self.path(resource), limit=1)), 403) is not None
-
-    def require_pod_access(self) -> None:
-        """Raise CommandError if pods cannot be listed."""
-        with self._list_errors("pods"):
-            next(self.client.list(self.path("pods"), labels=SELECTOR, limit=1))
-
-    def require_namespace(self) -> None:
-        """Raise CommandError if the namespace does not exist, which a list request does not reveal."""
-
-        def is_missing() -> bool:
-            return none_on_status(lambda: read_namespace(self.client, self.scope.namespace), 404) is None
-
-        is_known_missing = self.reads.get("namespaces", "missing", is_missing) if self.scope.namespace else False
-        if is_known_missing:
-            raise CommandError(f"there is no namespace {self.scope.namespace}")
-
     def _has_members_elsewhere(self, ring: Ring) -> bool:
         """Return whether the ring has, or may have, pods in other namespaces."""
         pages = self.client.list("/api/v1/pods", labels=f"{RING_LABEL}={ring}", limit=1)
         return self.reads.get("the pods of other namespaces", ring, lambda: bool(next(pages)[0])) is not False
-
-    def _list_errors(self, resource: str) -> AbstractContextManager[None]:
-        location, advice = f"namespace {self.scope.namespace}", " list and watch pods and Services"
-        if not self.scope.namespace:
-            location, advice = "all namespaces", advice + ", or select one namespace with -n NAME"
-        return api_errors(self.client, f"list the {resource} of {location}", advice)
 
 
 @contextmanager

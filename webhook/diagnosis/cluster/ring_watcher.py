@@ -22,7 +22,7 @@ class RingWatcher:
     """Keeps the pods and Services of the rings up to date with informers."""
 
     def __init__(self, cluster: RingReader) -> None:
-        cluster.require_pod_access()
+        cluster.access.require_pod_access()
         self._changed = threading.Event()
         self.errors = WatchErrors(self._changed.set)
         self._cluster = cluster
@@ -32,7 +32,7 @@ class RingWatcher:
             for number, labels in enumerate(SELECTORS)
         ]
         self._services: Informer[Object] | None = None
-        if cluster.may_list("services"):
+        if cluster.access.may_list("services"):
             self._services = self.watch("services", client_services.projection, name="services")
 
     def watch[T](
@@ -41,7 +41,7 @@ class RingWatcher:
         """Watch a resource. Call this before `start`."""
         informer = Informer(
             self._cluster.client,
-            self._cluster.path(resource),
+            self._cluster.access.path(resource),
             project,
             lambda _old, _new: self._changed.set(),
             name=name,

@@ -8,8 +8,7 @@ from typing import Any
 
 from webhook.admission.policy.policy import Policy
 from webhook.common.findings.doctor_codes import FIXED_BY_RESTART, DoctorCode
-from webhook.common.findings.model import Finding, Severity
-from webhook.common.findings.ring_codes import RingCode
+from webhook.common.findings.model import Finding
 from webhook.common.names.keys import PREFIX, WRITTEN
 from webhook.common.names.rings import open_rings
 from webhook.common.objects.owners import Workload
@@ -20,6 +19,7 @@ from webhook.controller.detection.slipped_through import has_slipped_through, is
 from webhook.diagnosis import old_pods
 from webhook.diagnosis.check.dry_run import DryRunResult
 from webhook.diagnosis.doctor.policy_preview import PolicyPreview
+from webhook.diagnosis.doctor.restart_targets import RestartTargets
 from webhook.diagnosis.explain.entries import WebhookEntry
 from webhook.diagnosis.explain.explanation import (
     Explanation,
@@ -33,8 +33,6 @@ from webhook.diagnosis.explain.installation_context import InstallationContext
 from webhook.diagnosis.explain.matching import Match
 from webhook.diagnosis.explain.resources import POD, RESOURCES, Resource
 from webhook.diagnosis.moved_groups import moving_options
-from webhook.diagnosis.restarts import RestartTarget, loses_data, restart_obstacle
-from webhook.diagnosis.status.replication import replication_risk
 from webhook.inject import record
 from webhook.inject.annotations.context import InjectionContext
 from webhook.inject.annotations.options import BY_NAME
@@ -84,7 +82,7 @@ class Examiner:
         self.uncompared_pods = 0
         """The number of injected pods that could not be compared with a new injection."""
 
-        self.restart_targets: dict[tuple[str, str], RestartTarget] = {}
+        self.restart_targets = RestartTargets()
         """The workloads with outdated pods, by namespace and "Kind/name"."""
 
     @property
@@ -125,22 +123,14 @@ class Examiner:
             if not (code is DoctorCode.OTHER_VERSION and erases_files):  # It would advise no action.
                 self._add(code, message, str(workload), namespace).append(str(metadata["name"]))
             if code in FIXED_BY_RESTART:
-                target = self.restart_targets.setdefault((namespace, str(workload)), RestartTarget(workload))
-                target.has_errors |= code.severity is Severity.ERROR
-                target.may_bypass_volume |= old_pods.may_bypass_volume(pod)
-                target.loses_data |= loses_data(pod)
-                if code is DoctorCode.STALE:
-                    new_pod = injected_today(typed, self._context(typed, namespace))
-                    target.would_move |= bool(moving_options(typed, new_pod))
-                risk = replication_risk(pod)
-                target.breaks_on_new_leader |= risk is not None and risk.kind is RingCode.PLAN_FAILS
+                would_move = code is DoctorCode.STALE and self._would_move(typed, namespace)
+                self.restart_targets.add_pod(workload, code, pod, would_move=would_move)
 
     def examine_workload(self, resource: Resource, workload: KubeObject) -> None:
         """Examine a top-level workload. Examine all pods first, so that their findings are not repeated."""
         metadata = mapping(workload.value, "metadata")
         namespace, label = str(metadata.get("namespace") or ""), f"{resource.kind}/{metadata.get('name')}"
-        if target := self.restart_targets.get((namespace, label)):
-            target.spec_obstacle = restart_obstacle(workload.value) or self._dry_run.restart_obstacle
+        self.restart_targets.add_workload((namespace, label), workload.value, self._dry_run.restart_obstacle)
         self._find_unknown_annotations(workload.template or {}, label, namespace)
         self._find_unread_labels(workload.template or {}, workload.value, label, namespace)
         for name, path in workload.misplaced_annotations().items():
@@ -253,6 +243,9 @@ class Examiner:
             (finding.kind, finding.subject, finding.namespace) == (DoctorCode.REFUSED_TODAY, label, namespace)
             for finding in self._pods_by_finding
         )
+
+    def _would_move(self, pod: dict[str, Any], namespace: str) -> bool:
+        return bool(moving_options(pod, injected_today(pod, self._context(pod, namespace))))
 
     def _is_skipped(self, pod: dict[str, Any], namespace: str) -> bool:
         return not requests_injection(pod, self._context(pod, namespace))

@@ -7,7 +7,7 @@ from webhook.common.names.keys import LAUNCH_SCRIPT, PEERS
 from webhook.common.objects.raw import annotations_of, containers_of, mapping, sequence
 from webhook.common.text import list_names, truncate
 from webhook.inject import gateway_requests, known_scripts, lifecycle, record
-from webhook.inject.launch_script import SCRIPT_VOLUME
+from webhook.inject.launch_obstacles import SCRIPT_VOLUME
 from webhook.inject.patch import Pod
 from webhook.inject.uninject import uninject
 

@@ -7,8 +7,7 @@ from webhook.common.findings.ring_codes import RingCode
 from webhook.common.text import join_names, pluralize
 from webhook.diagnosis.status.facts import RingFacts
 from webhook.rings.core.pods import RingPod, full_name, short_name
-from webhook.rings.reporting.health import NameSample
-from webhook.rings.reporting.health_findings import format_names
+from webhook.rings.reporting.health import NameSample, format_names
 
 
 def check_applied(facts: RingFacts) -> Iterator[Finding]:

@@ -19,8 +19,7 @@ from webhook.diagnosis.status.startup import INIT_RUNS
 from webhook.diagnosis.status.volume_owner import mode_advice, owner_advice
 from webhook.rings.core.pods import RingPod, full_name
 from webhook.rings.observation.crash_loops import MIN_CRASHES
-from webhook.rings.reporting.health import NameSample
-from webhook.rings.reporting.health_findings import format_names
+from webhook.rings.reporting.health import NameSample, format_names
 from webhook.rings.reporting.service_findings import describe_crash_loop
 from webhook.rings.reporting.service_state import CrashingPods, ServiceState
 

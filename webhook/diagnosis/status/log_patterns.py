@@ -11,7 +11,7 @@ from dataclasses import dataclass
 
 from webhook.common.findings.pod_causes import Cause
 from webhook.diagnosis.status.causes import MAX_LINE_LENGTH, UnreadyReason
-from webhook.inject.launch_script import SCRIPT_PATH
+from webhook.inject.launch_obstacles import SCRIPT_PATH
 
 _COLOR = re.compile(r"\x1b\[[\d;]*m")
 _JSON = re.compile(r'\{"preamble":"([^"]*)","logkey":"([^"]*)","content":"(.*)"\}')

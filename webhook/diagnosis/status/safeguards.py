@@ -15,7 +15,7 @@ from webhook.diagnosis.old_pods import OldTraits
 from webhook.diagnosis.status.image import ImageAdvice, read_image_advice
 from webhook.diagnosis.status.volume_owner import MountedFolders, read_mounted_folders
 from webhook.diagnosis.variables import ConfigVariables
-from webhook.inject import eviction, known_scripts, launch_script, record, saved_state
+from webhook.inject import eviction, known_scripts, launch_obstacles, record, saved_state
 from webhook.inject.annotations.config_from_env import template_variables
 from webhook.inject.annotations.options import BY_NAME
 from webhook.inject.annotations.supervisor_env import config_variable
@@ -158,7 +158,7 @@ def read_safeguards(pod: Mapping[str, Any], injected: InjectedPod, ring_pod: Rin
         has_open_gateway=not (ring_pod.gateway.has_token or _CLOSED_GATEWAY.search(" ".join(map(str, words)))),
         keeps_saved_state=keeps_saved_state,
         lacks_restart_script=lacks_script,
-        script_obstacle=launch_script.obstacle_in(pod, container) if lacks_script else "",
+        script_obstacle=launch_obstacles.obstacle_in(pod, container) if lacks_script else "",
         has_short_liveness_probe=_has_short_liveness_probe(container, injection),
         missing_delays=tuple(name for name in _LEADER_DELAYS if not _has_flag(words, name)),
         old=OldTraits.read(pod, injection, launch),

@@ -1,16 +1,14 @@
 """Add the state of each workload to a report."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
-from webhook.common.findings.model import Finding, Severity
-from webhook.common.findings.pod_causes import Cause
 from webhook.common.findings.ring_codes import RingCode
 from webhook.common.objects.owners import Workload
 from webhook.diagnosis.status.report import PodStatus, RingReport, RolloutState, WorkloadStatus
+from webhook.diagnosis.status.workload_findings import FindingIndex, unreported_failures
 from webhook.diagnosis.status.workload_object import WorkloadObject
-from webhook.rings.core.pods import full_name
 
 
 def with_workloads(report: RingReport, listed: Iterable[WorkloadObject]) -> RingReport:
@@ -22,9 +20,9 @@ def with_workloads(report: RingReport, listed: Iterable[WorkloadObject]) -> Ring
             pods[status.pod.workload].append(status)
     # A workload with Ready pods that are not injected has findings of its own.
     without_pods = (key for key, each in found.items() if each.service is not None and not each.ready)
-    findings = _Findings(report.all_findings)
+    findings = FindingIndex(report.all_findings)
     summaries = [_summary(key, pods[key], found.get(key), findings) for key in sorted({*pods, *without_pods})]
-    omitted = (finding for each in summaries for finding in _unreported_failures(each, pods[each.workload], findings))
+    omitted = (finding for each in summaries for finding in unreported_failures(each, pods[each.workload], findings))
     return replace(
         report,
         workloads=tuple(summaries),
@@ -33,27 +31,8 @@ def with_workloads(report: RingReport, listed: Iterable[WorkloadObject]) -> Ring
     )
 
 
-class _Findings:
-    """Looks up the findings that name a pod or a workload."""
-
-    def __init__(self, findings: Iterable[Finding]) -> None:
-        self._by_name: dict[str, list[Finding]] = defaultdict(list)
-        for finding in findings:
-            for name in (*finding.pods, f"{finding.namespace}/{finding.subject}"):
-                self._by_name[name].append(finding)
-
-    def about(self, workload: Workload, pods: Iterable[PodStatus]) -> Iterator[Finding]:
-        for name in (f"{workload.namespace}/{workload}", *(full_name(status.pod) for status in pods)):
-            yield from self._by_name.get(name, ())
-
-    def have_error(self, workload: Workload, pods: Iterable[PodStatus]) -> bool:
-        """Return whether an error names the workload, or one of its pods that does not serve."""
-        waiting = (status for status in pods if not status.serves)
-        return any(finding.kind.severity is Severity.ERROR for finding in self.about(workload, waiting))
-
-
 def _summary(
-    workload: Workload, pods: Sequence[PodStatus], found: WorkloadObject | None, findings: _Findings
+    workload: Workload, pods: Sequence[PodStatus], found: WorkloadObject | None, findings: FindingIndex
 ) -> WorkloadStatus:
     pods = sorted(pods, key=lambda status: status.pod.created)
     has_two_templates = len({status.pod.template_hash for status in pods}) > 1
@@ -72,16 +51,3 @@ def _summary(
         leader=next((status.pod.name for status in pods if status.role == "leader"), ""),
         rollout=rollout,
     )
-
-
-def _unreported_failures(summary: WorkloadStatus, pods: Sequence[PodStatus], findings: _Findings) -> Iterator[Finding]:
-    workload, names = summary.workload, tuple(full_name(status.pod) for status in pods if not status.serves)
-    if findings.have_error(workload, pods):
-        return
-    if summary.rollout is RolloutState.STUCK:
-        message = "its rollout has exceeded its progress deadline"
-        advice = f"{RingCode.ROLLOUT_STUCK.advice} To return to the previous pod template, {workload.undo_advice}"
-        yield Finding(RingCode.ROLLOUT_STUCK, message, names, str(workload), workload.namespace, advice)
-    elif summary.lacks_ready_pod and not any(each.kind is Cause.NOT_READY for each in findings.about(workload, pods)):
-        message = "no pod is Ready" if pods else "it has no injected pod"
-        yield Finding(RingCode.NO_READY_POD, message, names, str(workload), workload.namespace)

@@ -5,7 +5,6 @@ See testbed/supervisor.md#command-line.
 
 from collections.abc import Mapping, Sequence
 
-from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.keys import PREFIX
 from webhook.inject.annotations.binds import BINDS_VARIABLE, MAX_SERVICE_BINDS, UID_VARIABLE, ServiceBind
 from webhook.inject.annotations.config_from_env import (
@@ -14,24 +13,20 @@ from webhook.inject.annotations.config_from_env import (
     warn_about_references,
 )
 from webhook.inject.annotations.container import ContainerSettings
-from webhook.inject.annotations.context import ARGS, POD
+from webhook.inject.annotations.context import ARGS
 from webhook.inject.annotations.flag_values import check_variables
 from webhook.inject.annotations.flags import NEWER_THAN_START
 from webhook.inject.annotations.options import FLAG_OPTIONS, Options
 from webhook.inject.annotations.peerless import check_peerless
 from webhook.inject.annotations.problems import ProblemCollector
+from webhook.inject.annotations.setting_warnings import (
+    add_warnings,
+)
 from webhook.inject.annotations.spec import RING_DISCOVERY, annotated_service_binds
 from webhook.inject.annotations.supervisor_env import STRICT_ENV, SUPERVISOR_VARIABLES, config_variable
-from webhook.inject.annotations.variables import MAX_STRING_BYTES, is_unresolved
+from webhook.inject.annotations.variables import MAX_STRING_BYTES
 
-_EVENT_STREAM_FIELDS = (
-    "event_stream_application",
-    "event_stream_environment",
-    "event_stream_site",
-    "event_stream_token_secret",
-)
 _PORT_PAIRS = (("gossip-port", "http-port"), ("ctl-port", "http-port"), ("ctl-port", "gossip-port"))
-_LICENSE_ACCEPTED = ("accept", "accept-no-persist")
 
 
 def check_consistency(
@@ -60,7 +55,7 @@ def check_consistency(
             check_entries(options, variable, container, collector)
         is_toml = variable not in SUPERVISOR_VARIABLES and not options.config_from_env
         check_variables(container, variable if is_toml else "", collector)
-    _add_warnings(options, sources, container, collector)
+    add_warnings(options, sources, container, collector)
 
 
 def _check_config_variable(key: str, variable: str, collector: ProblemCollector) -> None:
@@ -167,47 +162,3 @@ def _check_event_stream(options: Options, container: ContainerSettings, collecto
     for name, value in required:
         if not value and not collector.has_problem(PREFIX + name):
             collector.add_problem(PREFIX + name, "it is missing, and event-stream-url requires it", "set it")
-
-
-def _add_warnings(
-    options: Options, sources: Mapping[str, str], container: ContainerSettings, collector: ProblemCollector
-) -> None:
-    """Warn about settings that are valid, but probably not what the user intends."""
-    if container.config_file_field:
-        collector.warn(PodWarning.SUPERVISOR_CONFIG_FILE, field=container.config_file_field)
-    _warn_about_license(options, container, collector)
-    no_key = options.ring_key == "none" and not container.has_own_key
-    if no_key and "ring_key" in sources and options.discovery in RING_DISCOVERY:
-        collector.warn(PodWarning.RING_WITHOUT_KEY)
-    if any(bind.partition(":")[2].lower().startswith(("service.", "svc.")) for bind in options.bind):
-        collector.advise(PodWarning.BIND_WITH_DOT)
-    _warn_about_updates(options, container, collector)
-    if container.command.subcommand == "start" and not container.command.has_wrapper:  # A script may have its own word.
-        collector.advise(PodWarning.REMOVED_SUBCOMMAND)
-    if options.discovery in ("external", "none") and sources.get("ring") == POD:
-        collector.warn(PodWarning.RING_IGNORED, discovery=options.discovery)
-    if options.event_stream_url is None:
-        for field in _EVENT_STREAM_FIELDS:
-            if field in sources:
-                collector.warn(PodWarning.EVENT_STREAM_MISSING, key=PREFIX + field.replace("_", "-"))
-                break
-
-
-def _warn_about_license(options: Options, container: ContainerSettings, collector: ProblemCollector) -> None:
-    license_value = container.env.get("HAB_LICENSE")
-    if license_value is not None and license_value not in _LICENSE_ACCEPTED and not is_unresolved(license_value):
-        collector.warn(PodWarning.LICENSE_VARIABLE_INVALID)
-    missing = (
-        options.license is None and "HAB_LICENSE" not in container.env and not container.env_from_may_set("HAB_LICENSE")
-    )
-    if missing and not collector.has_problem(PREFIX + "license"):
-        collector.warn(PodWarning.LICENSE_MISSING)
-
-
-def _warn_about_updates(options: Options, container: ContainerSettings, collector: ProblemCollector) -> None:
-    if options.update_strategy in ("at-once", "rolling"):
-        collector.warn(PodWarning.UPDATES_IN_PLACE, strategy=options.update_strategy)
-        if options.channel is None and "--channel" not in container.command.flags:
-            collector.warn(PodWarning.UPDATE_CHANNEL_MISSING)
-    if "--auto-update" in container.command.flags or "--auto-update" in container.command.wrapper_flags:
-        collector.advise(PodWarning.SUPERVISOR_UPDATES_ITSELF)

@@ -26,7 +26,7 @@ from webhook.inject.annotations.kinds import BIND
 from webhook.inject.annotations.spec import GATEWAY_TOKEN_VARIABLE
 from webhook.inject.env import RING_KEY, RING_SERVICE_VARIABLE
 from webhook.inject.files import CONFIG_COPY_VOLUME, CONFIG_VOLUME, COPIER, FILES_VOLUME
-from webhook.inject.launch_script import SCRIPT_VOLUME
+from webhook.inject.launch_obstacles import SCRIPT_VOLUME
 from webhook.inject.membership import (
     APPOINTMENT_LABEL,
     DISCOVERY_LABEL,

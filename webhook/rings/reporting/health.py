@@ -10,6 +10,7 @@ from enum import StrEnum
 from typing import Any
 
 from webhook.common.names.rings import Ring
+from webhook.common.text import join_names
 from webhook.rings.core.pods import RingPod, short_name
 from webhook.rings.gossip.reported import ReportedState
 from webhook.rings.gossip.rumors import Health
@@ -336,3 +337,11 @@ def _sample(names: Iterable[str]) -> NameSample:
 def read_name(value: Any) -> str:
     """Return a stored name, or "" if the value has characters that could control a terminal."""
     return value if isinstance(value, str) and _SAFE_NAME.fullmatch(value) else ""
+
+
+def format_names(names: NameSample) -> str:
+    """Return a sample of names for a message, such as "a, b, c and 4 more"."""
+    omitted = names.count - len(names.first)
+    if not omitted:
+        return join_names(names.first)
+    return f"{', '.join(names.first)} and {omitted} more" if names.first else f"{omitted}"

@@ -11,7 +11,7 @@ from webhook.common.text import join_names
 from webhook.rings.core.pods import RingPod, full_name
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.reporting.age import age_findings
-from webhook.rings.reporting.health import KeyProblem, NameSample, RingHealth, UnknownKey
+from webhook.rings.reporting.health import KeyProblem, NameSample, RingHealth, UnknownKey, format_names
 
 _PROBE_ERRORS = {
     ProbeError.UNREACHABLE: (RingCode.CONTROLLER_BLOCKED, "connections from the controller time out or are rejected"),
@@ -82,14 +82,6 @@ def _grant_commands(key: UnknownKey) -> str:
     create, role = command("kubectl -n {} create", key.namespace), f"habitat-webhook-{key.secret}"
     grant = command("{} role {} --verb=get --resource=secrets --resource-name={}", create, role, key.secret)
     return f"{grant} && " + command("{} rolebinding {} --role={} {}", create, role, role, subject)
-
-
-def format_names(names: NameSample) -> str:
-    """Return a sample of names for a message, such as "a, b, c and 4 more"."""
-    omitted = names.count - len(names.first)
-    if not omitted:
-        return join_names(names.first)
-    return f"{', '.join(names.first)} and {omitted} more" if names.first else f"{omitted}"
 
 
 def finding_about(ring: Ring, pods: NameSample, code: FindingKind, message: str) -> Finding:

@@ -4,6 +4,7 @@ from typing import Any
 
 import pytest
 
+from webhook.packages.images.habitat.builder_description import parse_description
 from webhook.packages.images.habitat.description import Description, Port
 from webhook.packages.images.habitat.plan_source import PlanSource
 from webhook.packages.images.habitat.release import Package
@@ -14,7 +15,7 @@ IDENT = {"origin": "acme", "name": "web", "version": "1.0.0", "release": "202611
 def describe(**metadata: Any) -> Description:
     plan = metadata.pop("plan", "")
     manifest = f"# acme / web\n\n## Plan Source\n\n```bash\n{plan}\n```\n"
-    return Description.read({"ident": IDENT, "manifest": manifest, **metadata}, Package("acme", "web"))
+    return parse_description({"ident": IDENT, "manifest": manifest, **metadata}, Package("acme", "web"))
 
 
 @pytest.mark.parametrize(

@@ -46,7 +46,7 @@ def prune(name: str, *, dry_run: bool, **options: Any) -> None:
             found = find_ring_objects(cluster.client, cluster.scope.namespace)
         selected = [ring for ring in found if name in ("", ring.name, str(ring))]
         if not selected:
-            cluster.require_namespace()
+            cluster.access.require_namespace()
             echo("nothing to delete", err=False)
         for each in selected:
             result = prune_ring(cluster.client, each, found[each], cluster.scope, dry_run=dry_run)

@@ -16,7 +16,7 @@ from webhook.inject.annotations.spec import SupervisorSpec
 from webhook.inject.annotations.supervisor_env import config_variable
 from webhook.inject.files import CONFIG_COPY_VOLUME, CONFIG_VOLUME, COPIER, FILES_VOLUME
 from webhook.inject.filesystem import WRITABLE_PATHS
-from webhook.inject.launch_script import SCRIPT_VOLUME
+from webhook.inject.launch_obstacles import SCRIPT_VOLUME
 from webhook.inject.membership import INJECTED_LABELS, JOINS_LABEL, PEERS_VOLUME
 from webhook.inject.pod_data import Declaration
 

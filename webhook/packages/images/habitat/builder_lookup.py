@@ -6,6 +6,7 @@ from typing import Any
 from webhook.common.objects.raw import sequence
 from webhook.common.text import list_names
 from webhook.packages.images.habitat.builder_client import BuilderClient, BuilderError, NoReleaseError
+from webhook.packages.images.habitat.builder_description import parse_description
 from webhook.packages.images.habitat.defaults import DEFAULT_CHANNELS, TARGETS
 from webhook.packages.images.habitat.description import Description
 from webhook.packages.images.habitat.release import Package
@@ -29,7 +30,7 @@ def describe_from_builder(client: BuilderClient, ident: str, channel: str) -> De
         suggestion = _suggest_alternative(client, package) or client.not_found_advice
         raise NoReleaseError(f"{client.url} has no release {ident} for {client.target}; {suggestion}")
     try:
-        return Description.read(metadata, package)
+        return parse_description(metadata, package)
     except ValueError as error:
         raise client.invalid_response_error(ident, error) from None
 

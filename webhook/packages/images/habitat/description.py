@@ -1,19 +1,12 @@
 """The description of a service from which `new` writes a manifest."""
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from webhook.common.objects.raw import sequence, string
 from webhook.inject.annotations.toml_syntax import parse_toml
-from webhook.packages.images.habitat.data_folder_use import (
-    names_data_folder,
-    uses_data_folder,
-)
-from webhook.packages.images.habitat.data_hints import template_with_data_in_var
-from webhook.packages.images.habitat.plan_source import PlanSource
-from webhook.packages.images.habitat.ports import Port, find_ports, port_number
+from webhook.packages.images.habitat.ports import Port
 from webhook.packages.images.habitat.release import Package, Release
 from webhook.packages.images.habitat.reloading import BindUse
 
@@ -93,36 +86,6 @@ class Description:
         """The origin and the name of the package, without a version."""
         return f"{self.package.origin}/{self.package.name}"
 
-    @classmethod
-    def read(cls, metadata: Mapping[str, Any], package: Package) -> Description:
-        """Parse Builder's metadata for a release. Raises ValueError like `Release.read`."""
-        plan = PlanSource.from_manifest(string(metadata, "manifest"))
-        default_toml = string(metadata, "config")
-        is_known = bool(string(metadata, "manifest") or default_toml)  # Builder accepts no package without a manifest.
-        config, exports = parse_config(default_toml) if is_known else None, plan.entries("pkg_exports") or {}
-        ports = find_ports(_exposed_ports(sequence(metadata, "exposes"), plan, exports), exports, config)
-        hints = (metadata.get("is_a_service") is True, ports, default_toml.strip(), plan.has("pkg_svc_run"))
-        source, texts = f"{plan.source}\n{default_toml}", {"default.toml": default_toml, "plan": plan.source}
-        keeps_data = uses_data_folder(source, package.name)
-        return cls(
-            package,
-            Release.read(metadata, package),
-            string(metadata, "target"),
-            ports,
-            plan.entries("pkg_binds"),
-            plan.entries("pkg_binds_optional"),
-            config,
-            default_toml if is_known else None,
-            plan.word("pkg_svc_user") or "",
-            any(hints),
-            keeps_data,
-            template_with_data_in_var=template_with_data_in_var(texts, package.name),
-            composes_data_path=keeps_data and not names_data_folder(source, package.name),
-            shutdown_timeout=shutdown_timeout(
-                plan.word("pkg_shutdown_timeout_sec") or "", has_signal=plan.has("pkg_shutdown_signal")
-            ),
-        )
-
 
 def shutdown_timeout(declared: str, *, has_signal: bool) -> int | None:
     """Return the timeout of a package that declares one, or the Supervisor's default if it declares only a signal."""
@@ -137,12 +100,3 @@ def parse_config(text: str) -> Mapping[str, Any] | None:
         return parse_toml(text)
     except ValueError:
         return None
-
-
-def _exposed_ports(numbers: Sequence[Any], plan: PlanSource, exports: Mapping[str, str]) -> list[Port]:
-    """Return the exposed ports. Builder lists their numbers in the order in which the plan lists their names."""
-    names = plan.words("pkg_exposes") or ()
-    if len(names) != len(numbers):
-        names = ("",) * len(numbers)
-    pairs = zip(numbers, names, strict=True)
-    return [Port(number, name, exports.get(name, "")) for number, name in pairs if port_number(number) == number != 0]
