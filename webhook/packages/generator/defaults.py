@@ -47,7 +47,8 @@ from webhook.packages.generator.settings import check_data_format, with_settings
 from webhook.packages.generator.var_folder import keeps_var
 from webhook.packages.generator.volume_owner import has_subfolder, keeps_files_private, prepares_volume
 from webhook.packages.hooks import hook_files
-from webhook.packages.images.habitat.description import DEFAULT_SHUTDOWN_SECONDS, Description
+from webhook.packages.images.habitat.declared_values import DEFAULT_SHUTDOWN_SECONDS
+from webhook.packages.images.habitat.description import Description
 from webhook.packages.images.habitat.ports import config_value
 from webhook.packages.images.habitat.setting_references import referenced_settings
 

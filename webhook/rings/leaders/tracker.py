@@ -5,13 +5,13 @@ from dataclasses import dataclass, field
 from functools import partial
 
 from webhook.rings.core.pods import RingPod, leader_groups
-from webhook.rings.gossip.rumors import Health
 from webhook.rings.leaders import record as records
 from webhook.rings.leaders import standby
 from webhook.rings.leaders.changes import failover
 from webhook.rings.leaders.cluster import Cluster
 from webhook.rings.leaders.data import restores
 from webhook.rings.leaders.evidence import status
+from webhook.rings.leaders.evidence.dead import dead_members
 from webhook.rings.leaders.evidence.group import Group
 from webhook.rings.leaders.evidence.member import Member
 from webhook.rings.leaders.evidence.readiness import Readiness
@@ -143,20 +143,11 @@ class LeaderTracker:
 def _leadership(group: Group, decision: Decision) -> Leadership:
     """Return a decision in the form that the labels and the Events need."""
     state, pace = decision.state, pace_after(group, decision)
-    witnesses = [m for m in group.reporting if m.pod.uid == decision.leader] or group.reporting
     voters = (member.voters for member in group.reporting if decision.delays_departures)
-
-    def is_dead(member: Member) -> bool:
-        # A suspicion is enough if the controller does not reach the member either.
-        limit = Health.CONFIRMED if member.supervisor else Health.SUSPECT
-        healths = (witness.health_of(member) for witness in witnesses if witness is not member)
-        is_lost = 2 * sum(health is not None and health >= limit for health in healths) > len(witnesses)
-        return is_lost or member.has_wrong_role
-
     return Leadership(
         leader=decision.leader,
         not_leading=frozenset(group.by_uid) - {decision.leader or decision.may_keep_label},
-        dead=frozenset(m.pod.uid for m in group.members if (m.is_ready or m.pod.follower_label) and is_dead(m)),
+        dead=dead_members(group, decision.leader),
         settled=pace.settled,
         recheck_after=pace.recheck_after,
         is_changing=pace.is_changing,

@@ -6,7 +6,8 @@ from typing import Any
 from webhook.common.objects.raw import sequence, string
 from webhook.packages.images.habitat.data_folder_use import names_data_folder, uses_data_folder
 from webhook.packages.images.habitat.data_hints import template_with_data_in_var
-from webhook.packages.images.habitat.description import Description, parse_config, shutdown_timeout
+from webhook.packages.images.habitat.declared_values import parse_config, shutdown_timeout
+from webhook.packages.images.habitat.description import Description
 from webhook.packages.images.habitat.plan_source import PlanSource
 from webhook.packages.images.habitat.ports import Port, find_ports, port_number
 from webhook.packages.images.habitat.release import Package, Release

@@ -1,16 +1,12 @@
 """The description of a service from which `new` writes a manifest."""
 
-import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from webhook.inject.annotations.toml_syntax import parse_toml
 from webhook.packages.images.habitat.ports import Port
 from webhook.packages.images.habitat.release import Package, Release
 from webhook.packages.images.habitat.reloading import BindUse
-
-DEFAULT_SHUTDOWN_SECONDS = 8
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,18 +81,3 @@ class Description:
     def plan_name(self) -> str:
         """The origin and the name of the package, without a version."""
         return f"{self.package.origin}/{self.package.name}"
-
-
-def shutdown_timeout(declared: str, *, has_signal: bool) -> int | None:
-    """Return the timeout of a package that declares one, or the Supervisor's default if it declares only a signal."""
-    if re.fullmatch("[0-9]{1,9}", declared):
-        return max(1, int(declared))
-    return DEFAULT_SHUTDOWN_SECONDS if has_signal else None
-
-
-def parse_config(text: str) -> Mapping[str, Any] | None:
-    """Parse TOML, or return None if it is invalid or too large."""
-    try:
-        return parse_toml(text)
-    except ValueError:
-        return None

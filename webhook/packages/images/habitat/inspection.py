@@ -11,7 +11,8 @@ from webhook.packages.images.habitat.data_hints import (
     template_with_data_in_var,
     template_with_peers,
 )
-from webhook.packages.images.habitat.description import Description, parse_config, shutdown_timeout
+from webhook.packages.images.habitat.declared_values import parse_config, shutdown_timeout
+from webhook.packages.images.habitat.description import Description
 from webhook.packages.images.habitat.hart import Hart
 from webhook.packages.images.habitat.ident import Ident
 from webhook.packages.images.habitat.ports import Port, find_ports, port_number

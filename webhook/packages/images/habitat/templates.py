@@ -12,7 +12,7 @@ from enum import Enum
 from typing import Any
 
 from webhook.packages.images.habitat.contents import PackageContents
-from webhook.packages.images.habitat.description import parse_config
+from webhook.packages.images.habitat.declared_values import parse_config
 from webhook.packages.images.habitat.ports import config_value
 
 _RENAMED_HOOKS = {
