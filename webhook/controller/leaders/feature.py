@@ -12,13 +12,12 @@ from webhook.controller.core.controller import RingController
 from webhook.controller.core.feature import Feature, Steps
 from webhook.controller.leaders import labels, records
 from webhook.controller.leaders.restores import RestoreDetector
+from webhook.controller.leaders.shutdown import awaits_label
 from webhook.controller.leaders.staleness import match_api_server, read_claim
 from webhook.controller.metrics import ControllerMetrics
 from webhook.controller.rounds.feature import Rounds
-from webhook.rings.core.pods import RingPod, leader_groups
+from webhook.rings.core.pods import RingPod
 from webhook.rings.leaders.cluster import Cluster
-from webhook.rings.leaders.evidence.status import can_lead
-from webhook.rings.leaders.record import Phase, from_text
 from webhook.rings.rounds.result import RoundResult
 
 
@@ -65,13 +64,8 @@ class Leaders(Feature):
 
     def is_changing_a_leader(self) -> bool:
         """Return whether the clients of a group wait for this process to label a leader. Call it from any thread."""
-        for ring in self._index.rings() if self._core.context.allowed() else ():
-            groups = leader_groups(filter(can_lead, self._index.pods(ring)))
-            unlabeled = {name for name, pods in groups.items() if not any(pod.leader_label for pod in pods)}
-            stored = from_text(self.records.stored(ring)) if unlabeled else {}
-            if any(stored[name].phase not in (Phase.STARTING, Phase.WAITING) for name in unlabeled & stored.keys()):
-                return True
-        return False
+        rings = self._index.rings() if self._core.context.allowed() else ()
+        return any(awaits_label(self._index.pods(ring), partial(self.records.stored, ring)) for ring in rings)
 
 
 class LeadersOff(Feature):
