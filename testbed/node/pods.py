@@ -97,7 +97,11 @@ def temporary_namespace(cluster: Cluster, **pod_security: str) -> Iterator[str]:
             yield name
     finally:
         if name:
-            cluster.kubectl("wait", f"namespace/{name}", "--for=delete", "--timeout=180s")
+            # The namespace itself would go only after the whole grace period of its pods.
+            cluster.kubectl("delete", "pods", "--all", f"--namespace={name}", "--grace-period=1", "--wait=false")
+            cluster.wait(
+                f"the pods of {name} to end", lambda: not cluster.get("pods", "-n", name)["items"], seconds=180
+            )
 
 
 def is_ready(status: Manifest) -> bool:
