@@ -19,6 +19,7 @@ from webhook.diagnosis.cluster.installation import Installation, read_installati
 from webhook.diagnosis.cluster.ring_reader import RingOptions, RingReader
 from webhook.diagnosis.cluster.workload_ref import resolve_template
 from webhook.diagnosis.doctor.examine import Examiner, Object, is_top_level
+from webhook.diagnosis.doctor.installation_findings import open_ring_findings, webhook_down
 from webhook.diagnosis.doctor.report import DoctorReport
 from webhook.diagnosis.explain.entries import WebhookEntry
 from webhook.diagnosis.explain.resources import ARGO_ROLLOUT, POD, RESOURCES, Resource
@@ -44,7 +45,8 @@ def examine_cluster(client: Client, namespace: str, candidate: Policy | None = N
         injects_like_webhook=False if installation.context_is_incomplete else installation.injects_like_webhook,
         candidate=candidate,
     )
-    examiner.examine_shared_rings(namespace)
+    for finding in open_ring_findings(installation.context, namespace):
+        examiner.add(finding)
     for readable_namespace in namespaces.values():
         examiner.examine_namespace(readable_namespace)
     injection_off = InjectionOff(installation.context, namespaces)
@@ -128,7 +130,7 @@ def _check_endpoints(client: Client, entry: WebhookEntry, examiner: Examiner, re
         if not any(map(_has_ready_endpoint, list_objects(client, slices, f"kubernetes.io/service-name={name}"))):
             path = path_to("/api/v1/namespaces", namespace, "services", name)
             service = none_on_status(lambda: client.get(path, metadata_only=True), 404)
-            examiner.report_webhook_down(entry, service_exists=service is not None)
+            examiner.add(webhook_down(entry, service_exists=service is not None))
 
 
 def _ring_findings(client: Client, namespace: str, installation: Installation, report: DoctorReport) -> list[Finding]:

@@ -10,7 +10,6 @@ from webhook.admission.policy.policy import Policy
 from webhook.common.findings.doctor_codes import FIXED_BY_RESTART, DoctorCode
 from webhook.common.findings.model import Finding
 from webhook.common.names.keys import PREFIX, WRITTEN
-from webhook.common.names.rings import open_rings
 from webhook.common.objects.owners import Workload
 from webhook.common.objects.raw import annotations_of, controller_of, mapping, sequence, string
 from webhook.common.runtime.build import is_same_build, version_text
@@ -149,17 +148,9 @@ class Examiner:
         for message in namespace.describe_ignored_defaults():
             self._add(DoctorCode.UNKNOWN_ANNOTATION, message, f"Namespace/{namespace.name}")
 
-    def examine_shared_rings(self, namespace: str) -> None:
-        """Examine the shared rings of a namespace, or of all namespaces for ""."""
-        for ring in open_rings(self._installation.settings.shared_rings or ()):
-            if namespace in ("", ring.namespace):
-                message = "every namespace can join it"
-                self._add(DoctorCode.RING_OPEN_TO_ALL, message, f"Ring/{ring.name}", ring.namespace)
-
-    def report_webhook_down(self, entry: WebhookEntry, *, service_exists: bool) -> None:
-        """Report a webhook entry whose Service has no ready endpoint, or does not exist."""
-        message = f"Service {entry.service} has no ready endpoint" if service_exists else f"no Service {entry.service}"
-        self._add(DoctorCode.WEBHOOK_DOWN, message, f"{entry.configuration}/{entry.name}")
+    def add(self, finding: Finding) -> None:
+        """Add a finding from elsewhere, so that it is sorted with the others."""
+        self._pods_by_finding.setdefault(finding, [])
 
     def _add(self, code: DoctorCode, message: str, label: str, namespace: str = "") -> list[str]:
         """Add a finding unless it exists, and return the list of its pods."""

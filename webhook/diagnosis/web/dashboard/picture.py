@@ -22,7 +22,8 @@ from webhook.diagnosis.status.startup import UnreadyContainer
 from webhook.diagnosis.status.workload_table import workload_table
 from webhook.diagnosis.unchecked import remarks
 from webhook.diagnosis.web.dashboard.events import ControllerEvent, newest_first
-from webhook.diagnosis.web.dashboard.members import member_json, next_command, state_of
+from webhook.diagnosis.web.dashboard.members import member_json, state_of
+from webhook.diagnosis.web.dashboard.next_command import next_command
 from webhook.rings.core.pods import RingPod, full_name, short_name
 from webhook.rings.leaders.record import Phase
 
