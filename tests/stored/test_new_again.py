@@ -26,7 +26,7 @@ OWN = {"timeout": 300, "requirepass": "own", "masterauth": "own"}
 
 @dataclass
 class Owner:
-    """Applies a manifest by replacing its objects, so what `new` leaves out of one is lost, whoever has added it.
+    """Applies a manifest by replacing its objects, so any field that `new` leaves out is lost.
 
     tests/apiserver/test_new_running.py has the merges of kubectl, and the defaults of a real API server.
     """
