@@ -9,7 +9,7 @@ from click.testing import CliRunner, Result
 
 from webhook.cli.main import cli
 from webhook.common.manifests.nodes import read_stream, value_of
-from webhook.inject.annotations.context import InjectionContext
+from webhook.inject.annotations.context import ONLY_DEFAULT_RING, InjectionContext
 from webhook.inject.engine import inject as inject_pod
 from webhook.inject.patch import apply
 
@@ -33,6 +33,15 @@ def inject_with_engine(
 ) -> dict[str, Any]:
     """Return the pod as the webhook would inject it."""
     outcome = inject_pod(pod, InjectionContext(namespace=namespace, claim_templates=claims))
+    assert outcome.operations, outcome.message()
+    return apply(pod, outcome.operations)
+
+
+def inject_into_default_ring(
+    pod: dict[str, Any], namespace: str = "shop", claims: frozenset[str] = frozenset()
+) -> dict[str, Any]:
+    """Return the pod as the webhook would inject it in a namespace that keeps the ring default."""
+    outcome = inject_pod(pod, InjectionContext(namespace, claim_templates=claims, implicit_rings=ONLY_DEFAULT_RING))
     assert outcome.operations, outcome.message()
     return apply(pod, outcome.operations)
 

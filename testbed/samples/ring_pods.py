@@ -5,7 +5,7 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any
 
-from webhook.inject.annotations.context import EngineSettings, InjectionContext
+from webhook.inject.annotations.context import ONLY_DEFAULT_RING, EngineSettings, InjectionContext
 from webhook.inject.engine import inject
 from webhook.inject.patch import apply
 from webhook.rings.core.pod_parser import ring_pod
@@ -16,8 +16,13 @@ Pod = dict[str, Any]
 NOW = datetime(2026, 3, 1, 12, 0, tzinfo=UTC)
 
 
-def injected_pod(name: str, namespace: str = "shop", /, **annotations: str) -> Pod:
-    """Return a pod as the webhook injects it. A keyword such as `ring_key` sets the annotation habitat.sh/ring-key."""
+def injected_pod(
+    name: str, namespace: str = "shop", /, *, implicit_rings: frozenset[str] = ONLY_DEFAULT_RING, **annotations: str
+) -> Pod:
+    """Return a pod as the webhook injects it. A keyword such as `ring_key` sets the annotation habitat.sh/ring-key.
+
+    Its namespace keeps the ring default, unless `implicit_rings` is empty.
+    """
     settings = {"service": "web", "license": "accept-no-persist"} | {
         k.replace("_", "-"): v for k, v in annotations.items()
     }
@@ -31,7 +36,8 @@ def injected_pod(name: str, namespace: str = "shop", /, **annotations: str) -> P
         },
         "spec": {"containers": [{"name": "web", "image": "registry.example.com/acme/web:1.0"}]},
     }
-    outcome = inject(bare, InjectionContext(namespace=namespace, settings=EngineSettings(shared_rings=None)))
+    context = InjectionContext(namespace, settings=EngineSettings(shared_rings=None), implicit_rings=implicit_rings)
+    outcome = inject(bare, context)
     assert outcome.operations, outcome.message()
     return apply(bare, outcome.operations)
 

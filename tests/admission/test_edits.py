@@ -162,8 +162,8 @@ def test_edit_that_loses_data_gets_one_warning(old: Manifest, new: Manifest, tex
 
 OWN_CLAIM = {"volumes": [{"name": "own", "persistentVolumeClaim": {"claimName": "a", "readOnly": False}}]}
 QUIET = {
-    "defaults written out": (GROUP, stateful_set({"ring": "default", "group": "default", "ring-key": "managed"})),
-    "the full name of the ring": (GROUP, stateful_set({"ring": "default.shop"})),
+    "defaults written out": (GROUP, stateful_set({"ring": "web", "group": "default", "ring-key": "managed"})),
+    "the full name of the ring": (GROUP, stateful_set({"ring": "web.shop"})),
     "an annotation becomes a flag": (stateful_set({"group": "a"}), with_container(GROUP, args=["--group", "a"])),
     "an annotation becomes a variable": (stateful_set({"ring-key": "a"}), with_container(GROUP, env=key_from("a"))),
     "an annotation becomes a mount": (GROUP, mounted(DATA_FOLDER + "/")),
@@ -173,7 +173,7 @@ QUIET = {
     ),
     "the same folder in the volume": (mounted("/hab/svc"), mounted(DATA_FOLDER, subPath="web/data")),
     "the template gets injected": (GROUP, injected(GROUP)),
-    "discovery by DNS": (GROUP, stateful_set({"discovery": "dns"})),
+    "discovery by DNS": (GROUP, stateful_set({"discovery": "dns", "ring": "web"})),
     "a package of the same name": (GROUP, stateful_set({"package": "acme/web/2.0"})),
     "a setting": (GROUP, stateful_set({"config": "port = 1"})),
     "no evidence of data": tuple(deployment({"checks-replication": "", "ring": name}) for name in "ab"),

@@ -152,7 +152,9 @@ CASES: dict[str, dict[str, Any]] = {
     "annotated on the workload": workload(annotations={}, own=STATEFUL_LEADER),
     "an unknown annotation": workload(annotations=SERVICE | {"habitat.sh/topologie": "leader"}),
     "a misspelled prefix": workload(annotations=SERVICE | {"habitat.io/topology": "leader"}),
-    "a bind with a dot": workload(annotations=SERVICE | {"habitat.sh/bind": "backend:service.api"}),
+    "a bind with a dot": workload(
+        annotations=SERVICE | {"habitat.sh/bind": "backend:service.api", "habitat.sh/ring": "api"}
+    ),
     "no service named": workload(annotations={"habitat.sh/servce": "web", "habitat.sh/group": "blue"}),
     "a leader whose update stops half": workload(
         annotations=LEADER, replicas=4, strategy={"rollingUpdate": {"maxUnavailable": "50%"}}

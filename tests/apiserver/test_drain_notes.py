@@ -5,7 +5,7 @@ import shlex
 
 import pytest
 
-from testbed.processes.command_line import inject_with_engine, run, template
+from testbed.processes.command_line import inject_into_default_ring, run, template
 
 LONG_AGO = "2020-01-01T00:00:00Z"
 APP = {"app": "redis"}
@@ -25,7 +25,9 @@ class Group:
         spec |= {"podManagementPolicy": "Parallel"} if kind == "StatefulSet" else {}
         metadata = {"name": "redis", "namespace": namespace}
         workload = {"apiVersion": "apps/v1", "kind": kind, "metadata": metadata}
-        pod = inject_with_engine({"apiVersion": "v1", "kind": "Pod", **pod, "metadata": pod["metadata"] | metadata})
+        pod = inject_into_default_ring(
+            {"apiVersion": "v1", "kind": "Pod", **pod, "metadata": pod["metadata"] | metadata}
+        )
         injected = {"metadata": {key: pod["metadata"][key] for key in ("labels", "annotations")}, "spec": pod["spec"]}
         cluster.apply(json.dumps(workload | {"spec": spec | {"template": injected}}))
         self.set_readiness(readiness)

@@ -263,7 +263,7 @@ def test_explain_ignores_the_namespace_where_the_webhook_does_not_read_it(api: F
     assert in_cluster(api, "--namespaces=none")[0]["reason"] == "NamespaceDisabled", "the API server does read it"
 
 
-@pytest.mark.parametrize(("rings", "keyed"), [("default.shop\n", False), ("default.web\n", True), ("", True)])
+@pytest.mark.parametrize(("rings", "keyed"), [("redis--ours.shop\n", False), ("redis--ours.web\n", True), ("", True)])
 def test_explain_knows_the_rings_without_a_key(api: FakeApiServer, rings: str, keyed: bool) -> None:
     api["hab/configmaps/keyless"] = {"data": {"rings": rings}} if rings else 404
     assert ("HAB_RING_KEY" in str(in_cluster(api, "--keyless-rings=keyless")[0]["injected"])) is keyed

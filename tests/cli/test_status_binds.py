@@ -150,3 +150,19 @@ def test_bind_to_a_group_with_a_preview_is_a_note(bind, second, is_noted, api):
     api.update(pods=[pods(3, bind=bind)[0], *providers])
     expected = "redis-0: the members of redis.web are the pods of Deployment/green and Deployment/redis"
     assert [note["message"] for note in all_findings(api, "BoundGroupHasVersions")] == [expected] * is_noted
+
+
+@pytest.mark.parametrize(
+    ("ring", "ready", "is_reported"), [("b", False, True), ("b", True, False), ("a", False, False)]
+)
+def test_consumer_that_waits_is_told_the_ring_of_its_provider(ring, ready, is_reported, api):
+    api.update(pods=[pods(1, bind="backend:redis.web", ring="a", ready=ready)[0], pods(2, group="web", ring=ring)[1]])
+    expected = "redis-0: the bound group redis.web runs in the ring b, and not in a"
+    assert [error["message"] for error in all_findings(api, "BoundGroupElsewhere")] == [expected] * is_reported
+
+
+@pytest.mark.parametrize(("group", "ring", "is_noted"), [("web", "", True), ("web", "default", False), ("", "", False)])
+def test_groups_that_share_the_ring_default_without_naming_it_are_a_note(group, ring, is_noted, api):
+    api.update(pods=[pods(2, ring=ring)[0], pods(2, group=group, ring=ring)[1]])
+    expected = "redis.default and redis.web share the ring default"
+    assert [note["message"] for note in all_findings(api, "DefaultRingShared")] == [expected] * is_noted

@@ -84,9 +84,11 @@ def test_output_is_not_quoted_if_the_values_that_the_pod_has_are_unknown(api, re
     assert ("hunter2" in shown(api), "may have values of the Secret own" in shown(api)) == (False, True)
 
 
-@pytest.mark.parametrize("bind", ["db:postgres.default", "db:service/db"])
-def test_password_that_a_provider_exports_is_hidden(api, bind):
-    [consumer], [provider] = pods(ready=False, bind=bind), pods(service="postgres", config_secret="own")
+@pytest.mark.parametrize(
+    ("bind", "ring"), [("db:postgres.default", ""), ("db:service/db", ""), ("db:service/db", "postgres")]
+)
+def test_password_that_a_provider_exports_is_hidden(api, bind, ring):
+    [consumer], [provider] = pods(ready=False, bind=bind), pods(service="postgres", config_secret="own", ring=ring)
     provider["metadata"] |= {"name": "db-0", "uid": "db-0", "ownerReferences": []}
     provider["metadata"]["labels"]["app"] = "db"
     spec = {"clusterIP": "10.96.0.9", "selector": {"app": "db"}, "ports": [{"port": 5432}]}

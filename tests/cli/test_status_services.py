@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from testbed.processes.command_line import inject_with_engine, template
+from testbed.processes.command_line import inject_into_default_ring, template
 from testbed.samples.other_webhooks import add_istio
 from testbed.samples.ring_pods import stored
 from testbed.servers.apiserver import FakeApiServer
@@ -51,7 +51,7 @@ def pods(
         bare["spec"]["containers"][0] |= container
         bare["spec"]["terminationGracePeriodSeconds"] = grace
         pod = stored(
-            inject_with_engine(bare),
+            inject_into_default_ring(bare),
             address,
             peers=[a for a in addresses if a != address],
             ready=ready,

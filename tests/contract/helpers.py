@@ -5,12 +5,16 @@ from typing import Any
 
 from testbed.samples.pods import a_pod
 from testbed.supervisor.startup import Image, Ready, Running, container_named, predict_verdict
+from webhook.inject.annotations.context import ONLY_DEFAULT_RING, InjectionContext
 from webhook.inject.engine import inject
 from webhook.inject.outcome import Outcome
 from webhook.inject.patch import Pod, apply
 from webhook.inject.reasons import Reason
 
 IMAGE = Image(ident="core/web")
+
+SHARED_RING = InjectionContext(implicit_rings=ONLY_DEFAULT_RING)
+"""Binds to groups, and discovery dns, need a ring that other workloads are in."""
 
 
 @dataclass(frozen=True)
@@ -42,13 +46,13 @@ def pod_of(container: dict[str, Any] | None = None, annotations: dict[str, str] 
 
 def outcome_of(*parts: Any, **spec: Any) -> Outcome:
     """Inject `pod_of(…)`, and return the outcome."""
-    return inject(pod_of(*parts, **spec))
+    return inject(pod_of(*parts, **spec), SHARED_RING)
 
 
 def ready(*parts: Any, image: Image = IMAGE, **spec: Any) -> Injected:
     """Inject `pod_of(…)`, and assert that the service becomes healthy in the model."""
     pod = pod_of(*parts, **spec)
-    outcome = inject(pod)
+    outcome = inject(pod, SHARED_RING)
     assert outcome.reason is Reason.INJECTED, outcome.message()
     after = apply(pod, outcome.operations)
     verdict = predict_verdict(after, outcome.container, image)

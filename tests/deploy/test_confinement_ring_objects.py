@@ -173,7 +173,7 @@ def test_no_other_secret_is_created_under_the_name_of_the_master_key(confined: C
     assert confined.refused("POST", confined.secrets, body).endswith(KEY)
 
 
-def test_key_is_neither_overwritten_nor_deleted(confined: Confined, namespace_path: str) -> None:
+def test_key_of_the_ring_default_is_neither_overwritten_nor_deleted(confined: Confined, namespace_path: str) -> None:
     path = f"{namespace_path}/secrets/habitat-ring-default-key"
     assert confined.request("POST", f"{namespace_path}/secrets", secret()) == CREATED
     before = confined.read(path)
@@ -184,5 +184,5 @@ def test_key_is_neither_overwritten_nor_deleted(confined: Confined, namespace_pa
         ("DELETE", ("DELETE", f"{namespace_path}/secrets")),  # the whole collection
     ):
         message = confined.refused(*request)
-        assert message.endswith(f"may create Secrets, and neither change nor delete one; this is {operation}")
+        assert message.endswith(f"may create Secrets, delete those of rings, and change none; this is {operation}")
     assert confined.read(path) == before

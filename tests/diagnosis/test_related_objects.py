@@ -90,7 +90,7 @@ FAULTS: dict[str, tuple[list[Object], str]] = {
         [consumer(bind=f"{BIND}.infra"), service(HTTP, METRICS, namespace="infra")],
         "BindExportMissing: the bind backend needs port",
     ),
-    "provider in another ring": ([consumer(bind=BIND), TWO_PORTS, provider(ring="other")], UNCLEAR),
+    "provider outside of rings": ([consumer(bind=BIND), TWO_PORTS, provider(discovery="none")], UNCLEAR),
     "port of another bind": ([consumer(bind=BIND, config=SUPPLIED.replace("backend", "db")), TWO_PORTS], UNCLEAR),
     "target port": ([consumer(bind=f"{BIND}:8080"), TWO_PORTS], "BoundPortMissing: "),
     "no user.toml": (

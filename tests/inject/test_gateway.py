@@ -28,7 +28,7 @@ from webhook.rings.core.pod_parser import ring_pod
 
 MANAGED = with_redis(gateway_auth="managed")
 BY_DEFAULT = in_shop(gateway_auth="managed")
-SECRET = "habitat-ring-default-gateway-token"
+SECRET = "habitat-ring-redis-gateway-token"
 REFERENCE = {"secretKeyRef": {"name": SECRET, "key": "token"}}
 EVENT_STREAM = with_redis(
     event_stream_url="a.example.com:4222",

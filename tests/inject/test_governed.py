@@ -18,7 +18,7 @@ from webhook.inject.uninject import uninject
 HTTP = {"name": "http", "containerPort": 8080}
 CHART_PROBE = {"httpGet": {"path": "/", "port": "http", "scheme": "HTTP"}}
 CHART = {"ports": [HTTP], "livenessProbe": CHART_PROBE, "readinessProbe": CHART_PROBE}
-BIND = {"bind": "db:postgresql.default"}
+BIND = {"bind": "db:postgresql.default", "ring": "postgresql"}
 
 # Probes of a chart
 

@@ -14,7 +14,7 @@ BIND = "db:postgresql.default"
 STREAM = with_redis(
     event_stream_url="nats://a:4222", event_stream_environment="production", event_stream_token_secret="token"
 )
-DNS, CUSTOM = with_redis(discovery="dns"), with_redis(entrypoint="custom")
+DNS, CUSTOM = with_redis(discovery="dns", ring="shop"), with_redis(entrypoint="custom")
 
 
 def with_containers(*names: str) -> Pod:
@@ -47,13 +47,16 @@ PROBLEMS = [
     (a_pod(with_redis(data_claim="a", data_volume="b")), "habitat.sh/data-volume: data-claim is also set"),
     (a_pod(with_redis(package="core/postgresql")), 'habitat.sh/service: "redis", but habitat.sh/package is'),
     *(
-        (a_pod(with_redis(peer="10.0.0.1", discovery=kind)), "habitat.sh/peer: peers are set, but")
+        (
+            a_pod(with_redis(peer="10.0.0.1", discovery=kind, ring="a" * (kind == "dns"))),
+            "habitat.sh/peer: peers are set, but",
+        )
         for kind in ("managed", "none", "dns")
     ),
     (a_pod(with_redis(discovery="external")), "habitat.sh/discovery: external requires peers"),
     (a_pod(with_redis(http_port="7000", ctl_port="7000")), "habitat.sh/ctl-port: 7000 is also"),
     (a_pod(with_redis(gossip_port="9631")), "habitat.sh/gossip-port: 9631 is also"),
-    (a_pod(with_redis(bind="db:a.b db:c.d")), "habitat.sh/bind: the bind db has two providers"),
+    (a_pod(with_redis(bind="db:a.b db:c.d", ring="a")), "habitat.sh/bind: the bind db has two providers"),
     (a_pod(STREAM), "habitat.sh/event-stream-application: it is missing"),
     (a_pod(with_redis(service="license", config="a = 1")), "HAB_LICENSE, which the Supervisor uses itself"),
     # an invalid value is not also reported as missing
@@ -130,7 +133,10 @@ WARNINGS = [
         left_open(a_pod(with_redis(topology="leader"), livenessProbe=HEALTH)),
         "the container's livenessProbe kills a pod",
     ),
-    (left_open(a_pod(with_redis(bind=BIND), startupProbe=HEALTH)), "the container's startupProbe kills a pod"),
+    (
+        left_open(a_pod(with_redis(bind=BIND, ring="a"), startupProbe=HEALTH)),
+        "the container's startupProbe kills a pod",
+    ),
 ]
 
 
@@ -159,7 +165,7 @@ HARMLESS = [
     with_neighbor("containers", {"containerPort": 9638, "protocol": "UDP"}, moved="gossip-port"),
     with_neighbor("containers", {"containerPort": 9632}, moved="ctl-port"),
     left_open(a_pod(ports=[{"name": "status", "containerPort": 9631}], readinessProbe=BY_NAME)),
-    left_open(a_pod(with_redis(bind=BIND, binding_mode="relaxed"), livenessProbe=HEALTH)),
+    left_open(a_pod(with_redis(bind=BIND, ring="a", binding_mode="relaxed"), livenessProbe=HEALTH)),
     left_open(a_pod(with_redis(topology="leader"), readinessProbe=HEALTH)),
     left_open(a_pod(livenessProbe=HEALTH)),
 ]

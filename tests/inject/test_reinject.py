@@ -84,7 +84,7 @@ def test_reinjection_into_another_target_restores_the_first() -> None:
     first, second = reinjected(injected_pod(with_redis(container="b"), spec={"containers": containers}), container="a")[
         "spec"
     ]["containers"]
-    assert env(first)["HABITAT_RING"] == "default"
+    assert env(first)["HABITAT_RING"] == "redis"
     assert alike(second, containers[1])
 
 
@@ -122,7 +122,8 @@ def test_reinjection_clears_copied_peers_and_nothing_else() -> None:
 
 @pytest.mark.parametrize("changes", [{}, {"command": ["sh"], "args": None}], ids=["as it is", "shell"])
 @pytest.mark.parametrize(
-    "annotations", [{"topology": "leader"}, {"discovery": "dns"}, {"peer": "10.0.0.9", "entrypoint": "custom"}]
+    "annotations",
+    [{"topology": "leader"}, {"discovery": "dns", "ring": "shop"}, {"peer": "10.0.0.9", "entrypoint": "custom"}],
 )
 def test_debug_copy_starts_outside_the_ring(changes: dict[str, Any], annotations: dict[str, str]) -> None:
     pod = injected_pod(with_redis() | annotations)

@@ -9,7 +9,7 @@ from tests.admission.policy.helpers import inject_with_rule, policy
 from webhook.inject.annotations.context import EngineSettings, InjectionContext
 from webhook.inject.patch import Pod
 
-MANAGED = {"secretKeyRef": {"name": "habitat-ring-default-key", "key": "ring-key"}}
+MANAGED = {"secretKeyRef": {"name": "habitat-ring-redis-key", "key": "ring-key"}}
 RISK = "habitat.sh/ring-key: none: anyone can join through the gossip port, and rings can merge when IPs are reused"
 NEED_A_KEY = ("deny: {ring-key: [none]}", "allow: {ring-key: [managed]}", "require: [ring-key]")
 KEYS = {"name": "keys", "mountPath": "/hab/cache/keys", "readOnly": True}
@@ -25,7 +25,7 @@ def key_and_warnings(*arguments: Any, **keywords: Any) -> tuple[Any, tuple[str, 
     ("pod", "ring_key", "warnings"),
     [
         (a_pod(), MANAGED, ()),
-        (a_pod(with_redis(discovery="dns")), MANAGED, ()),
+        (a_pod(with_redis(discovery="dns", ring="redis")), MANAGED, ()),
         (a_pod(with_redis(discovery="none")), None, ()),
         (a_pod(with_redis(peer="bastion.example.com")), None, ()),
         (a_pod(args=["--ring=mine"]), None, ()),
@@ -90,21 +90,21 @@ def in_keyless_ring(*rings: str) -> InjectionContext:
 )
 def test_new_pod_of_a_ring_that_runs_without_a_key_gets_none(ring: dict[str, str], secret_name: str | None) -> None:
     """With a key, it could not join the others, and the controller would never create that key."""
-    ring_key, warnings = key_and_warnings(a_pod(with_redis(**ring)), in_keyless_ring("default.shop", "shared.infra"))
+    ring_key, warnings = key_and_warnings(a_pod(with_redis(**ring)), in_keyless_ring("redis.shop", "shared.infra"))
     assert (ring_key and ring_key["secretKeyRef"]["name"]) == secret_name
     assert [text.startswith("no ring key, because the ring") for text in warnings] == [True] * (secret_name is None)
 
 
 def test_managed_key_that_the_pod_requests_is_given_in_a_keyless_ring() -> None:
-    assert key_and_warnings(a_pod(with_redis(ring_key="managed")), in_keyless_ring("default.shop")) == (MANAGED, ())
+    assert key_and_warnings(a_pod(with_redis(ring_key="managed")), in_keyless_ring("redis.shop")) == (MANAGED, ())
 
 
 @pytest.mark.parametrize("rule", [*NEED_A_KEY, "defaults: {ring-key: managed}", "force: {ring-key: managed}"])
 def test_managed_key_that_a_policy_requires_is_given_in_a_keyless_ring(rule: str) -> None:
-    context = policy(f"- {{name: a, {rule}}}").apply_to(in_keyless_ring("default.shop"), a_pod())
+    context = policy(f"- {{name: a, {rule}}}").apply_to(in_keyless_ring("redis.shop"), a_pod())
     assert key_and_warnings(a_pod(), context) == (MANAGED, ())
 
 
 def test_pod_that_was_injected_with_a_key_elsewhere_loses_it_in_such_a_ring() -> None:
     """As in `habitat-webhook inject | kubectl apply`."""
-    assert key_and_warnings(patched(a_pod(), in_keyless_ring()), in_keyless_ring("default.shop"))[0] is None
+    assert key_and_warnings(patched(a_pod(), in_keyless_ring()), in_keyless_ring("redis.shop"))[0] is None

@@ -34,7 +34,7 @@ WAITS, WARNED, IGNORED = (True, False), (False, True), (False, False)
     ("annotations", "container", "annotated", "by_default"),
     [
         ({}, {}, WAITS, WAITS),
-        ({"ready_port": "80", "discovery": "dns"}, {}, WAITS, WAITS),
+        ({"ready_port": "80", "discovery": "dns", "ring": "shop"}, {}, WAITS, WAITS),
         ({}, {"args": ["run", "core/redis"]}, WAITS, WAITS),
         ({"ready_port": "none"}, {}, WAITS, WAITS),
         ({"topology": "leader"}, {}, WARNED, IGNORED),
@@ -137,7 +137,7 @@ def test_next_container_is_a_new_member_with_only_the_applied_rumors(launch, tmp
     assert kept == ({(folder / "MEMBER_ID").read_text(): expected} if is_kept else {})
 
 
-APPLIED = InjectionContext("shop", applied_groups=frozenset({applied_groups.entry("default.shop", "redis.default")}))
+APPLIED = InjectionContext("shop", applied_groups=frozenset({applied_groups.entry("redis.shop", "redis.default")}))
 
 
 @pytest.mark.parametrize(

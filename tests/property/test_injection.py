@@ -14,6 +14,7 @@ from tests.support.pod_parts import TAME, Shape
 from tests.support.pod_security import violations
 from tests.support.pods import Case, Pod, cases, fill_in_defaults
 from tests.support.preservation import losses
+from webhook.inject.annotations.context import ONLY_DEFAULT_RING, InjectionContext
 from webhook.inject.engine import inject
 from webhook.inject.outcome import Outcome
 from webhook.inject.patch import apply, injected_view
@@ -48,9 +49,10 @@ def test_tame_pod_whose_args_can_start_is_injected_into_the_container_that_was_m
     annotations = case.pod["metadata"]["annotations"]
     is_alone = "--local-gossip-mode" in args or annotations.get("habitat.sh/discovery") == "none"
     assume(not (is_alone and "leader" in args))  # It starts, but waits for a quorum forever.
-    outcome = inject(case.pod)
+    context = InjectionContext(implicit_rings=ONLY_DEFAULT_RING)  # Some cases bind to a group.
+    outcome = inject(case.pod, context)
     if {problem.where for problem in outcome.problems} == {"habitat.sh/gateway-auth"}:
-        outcome = inject(left_open(case.pod))
+        outcome = inject(left_open(case.pod), context)
     assert (outcome.reason, outcome.container) == (Reason.INJECTED, case.target), outcome.message()
 
 

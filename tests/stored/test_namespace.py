@@ -6,10 +6,12 @@ All workloads share the ring `default`. `proxy`, and `idle`, which has no pods, 
 
 import pytest
 
-from testbed.processes.command_line import inject_with_engine
+from testbed.samples.pods import patched
 from tests.controller.rings.harness import Api, Harness
 from tests.stored import load
 from webhook.common.names.rings import Ring
+from webhook.common.objects import implicit_rings
+from webhook.inject.annotations.context import InjectionContext
 from webhook.rings.core import keys, service, tokens
 from webhook.rings.core.pod_parser import ring_pod
 from webhook.rings.leaders import record
@@ -21,7 +23,7 @@ RING_SERVICE = STORED["Service/habitat-ring-default"]
 
 
 def test_running_pods_are_in_the_ring_default():
-    assert {pod.ring for pod in PODS} == {RING}
+    assert {(pod.ring, pod.has_implicit_ring) for pod in PODS} == {(RING, True)}
     assert [pod.service_group for pod in PODS] == ["proxy.default", *["redis.default"] * 3, *["web.default"] * 2]
 
 
@@ -39,7 +41,8 @@ def test_next_pod_of_a_workload_joins_that_ring_with_its_binds(workload, binds):
     metadata = template["metadata"] | {"name": "next", "namespace": "shop"}
     claims = [{"name": "data", "persistentVolumeClaim": {"claimName": "data-redis-3"}}] * ("redis" in workload)
     spec = template["spec"] | {"volumes": [*template["spec"].get("volumes", ()), *claims]}
-    pod = inject_with_engine({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec})
+    context = InjectionContext("shop", implicit_rings=implicit_rings.names_in([RING_SERVICE]))
+    pod = patched({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}, context)
     [container] = pod["spec"]["containers"]
     assert (ring_pod(pod).ring, ring_pod(pod).key.secret) == (RING, "habitat-ring-default-key")
     assert [argument for argument in container["args"] if argument.startswith("--bind=")] == binds

@@ -1,12 +1,12 @@
 """Build the injection context of each review from the settings, the namespace and the policy."""
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from concurrent.futures import Future
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from webhook.admission.request import ReviewRequest, WorkloadRequest
-from webhook.inject.annotations.context import EngineSettings, InjectionContext, Rules
+from webhook.inject.annotations.context import ONLY_DEFAULT_RING, EngineSettings, InjectionContext, Rules
 from webhook.inject.budget import too_many_containers
 from webhook.inject.decide import INJECTION_LABEL, decide
 from webhook.inject.namespaces import Namespace
@@ -38,6 +38,9 @@ class ContextBuilder:
     """None if no policy is configured."""
     keyless: KeylessRings | None = None
     """None if no controller lists the rings without a key."""
+
+    implicit_rings: Callable[[str], frozenset[str] | None] = lambda _: frozenset()
+    """This returns the implicit rings that the Services of a namespace show, or None until they are read."""
 
     def build(self, request: ReviewRequest, lookup: Future[Namespace | None] | None = None) -> InjectionContext:
         """Return the context of a review.
@@ -84,5 +87,13 @@ class ContextBuilder:
             rules_before=rules_for(before) if isinstance(before, dict) else None,
             keyless_rings=self.keyless.current if self.keyless else frozenset(),
             applied_groups=self.keyless.applied_groups if self.keyless else frozenset(),
+            implicit_rings=self._implicit_rings(request),
             mesh_settings=namespace.mesh_settings if namespace else {},
         )
+
+    def _implicit_rings(self, request: ReviewRequest) -> frozenset[str] | None:
+        seen = self.implicit_rings(request.namespace)
+        if seen is None:  # A pod has to wait. A workload is judged by the rule that refuses less.
+            return ONLY_DEFAULT_RING if isinstance(request, WorkloadRequest) else None
+        listed = self.keyless.implicit_rings.get(request.namespace) if self.keyless else None
+        return seen | listed if listed else seen

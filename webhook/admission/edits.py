@@ -85,7 +85,8 @@ def _changed_membership(edit: _Edit) -> Iterator[str]:
     if old.in_ring != new.in_ring:
         yield "discovery"
     elif old.in_ring and old.options.ring != new.options.ring:
-        yield "ring"
+        if "ring" in old.sources or "ring" in new.sources or old.group_path == new.group_path:
+            yield "ring"  # Otherwise, it only follows the service group.
     elif _ring_key(edit.old, old) != _ring_key(edit.new, new):  # Another ring has another managed key anyway.
         yield "ring-key"
     if old.service != new.service:

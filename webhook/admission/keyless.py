@@ -6,24 +6,24 @@ not start.
 
 import math
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 
 from webhook.common.kube.client import Client
 from webhook.common.kube.informer import Informer
 from webhook.common.kube.paths import path_to
-from webhook.common.objects import applied_groups, keyless
+from webhook.common.objects import applied_groups, implicit_rings, keyless
 from webhook.common.runtime.log import Log
 
 MAX_WAIT_SECONDS = 60.0
 """How long a new server waits for the list. Pod creation must not depend on the controller for longer."""
 
-type _Lists = tuple[frozenset[str] | None, frozenset[str]]
+type _Lists = tuple[frozenset[str] | None, frozenset[str], Mapping[str, frozenset[str]]]
 
 
 class KeylessRings:
     """A cache of the list. The last one stays in force if the ConfigMap is deleted or the API server is unreachable.
 
-    `current` contains each ring as "name.namespace". `applied_groups` is the ConfigMap's second list.
+    `current` contains each ring as "name.namespace". The other attributes are the ConfigMap's other lists.
     """
 
     def __init__(
@@ -31,6 +31,7 @@ class KeylessRings:
     ) -> None:
         self.current: frozenset[str] = frozenset()
         self.applied_groups: frozenset[str] = frozenset()
+        self.implicit_rings: Mapping[str, frozenset[str]] = {}
         self._source = f"the ConfigMap {namespace}/{name}"
         self._log = log
         self._clock = clock
@@ -39,12 +40,13 @@ class KeylessRings:
         self._informer = Informer(
             client,
             path_to("/api/v1/namespaces", namespace, "configmaps"),
-            lambda config_map: (keyless.read(config_map), applied_groups.read(config_map)),
+            lambda raw: (keyless.read(raw), applied_groups.read(raw), implicit_rings.read(raw)),
             self._on_change,
             name="keyless rings",
             fields=f"metadata.name={name}",  # RBAC allows a watch of one name only with this selector
             log=log,
         )
+        self.wait = self._informer.wait_synced
 
     def start(self) -> None:
         """Start the watch. Call this in the process that serves reviews, because threads do not survive a fork."""
@@ -64,4 +66,4 @@ class KeylessRings:
 
     def _on_change(self, _old: _Lists | None, new: _Lists | None) -> None:
         if new is not None and new[0] is not None:
-            self.current, self.applied_groups, self._ready = new[0], new[1], True
+            self.current, self.applied_groups, self.implicit_rings, self._ready = new[0], new[1], new[2], True

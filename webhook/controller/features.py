@@ -75,6 +75,6 @@ class Rings:
             self.rounds.connect(
                 cluster=leaders.cluster,
                 read_records=leaders.records.stored,
-                find_service=binds.find_service,
+                neighbors=binds.neighbors,
                 listeners=[healing.states.on_round, leaders.on_round, *listeners],
             )

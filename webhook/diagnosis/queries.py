@@ -7,8 +7,10 @@ from http import HTTPStatus
 from typing import Any
 
 from webhook.common.kube.client import Client
-from webhook.common.kube.errors import ApiError
+from webhook.common.kube.errors import ApiError, none_on_status
 from webhook.common.kube.paths import path_to
+from webhook.common.names.rings import DEFAULT_RING, Ring
+from webhook.common.objects import implicit_rings
 from webhook.inject.decide import INJECTION_LABEL
 
 _MAX_FAILING_SECONDS = 15.0
@@ -64,3 +66,10 @@ def collection_path(root: str, resource: str, namespace: str) -> str:
 def server_time(client: Client) -> datetime:
     """Return the API server's time if it is known, because the local clock may be wrong."""
     return client.clock() or datetime.now(UTC)
+
+
+def read_implicit_rings(client: Client, namespace: str) -> frozenset[str]:
+    """Return the name `default` if the workloads of a namespace share that ring, as far as the user may see that."""
+    path = path_to("/api/v1/namespaces", namespace, "services", Ring(namespace, DEFAULT_RING).service)
+    service = none_on_status(lambda: client.get(path, metadata_only=True), 403, 404)
+    return implicit_rings.names_in([service] if service else [])

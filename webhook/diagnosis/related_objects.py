@@ -37,9 +37,9 @@ from webhook.inject.namespaces import Namespace
 from webhook.inject.workloads import KubeObject, value_at
 from webhook.rings.binds.backends import PORT, find_backend
 from webhook.rings.binds.bound_services import bound_service
+from webhook.rings.binds.neighbors import Neighbors
 from webhook.rings.binds.offers import Offer, find_fault
 from webhook.rings.binds.problems import BindProblem
-from webhook.rings.binds.views import Views
 from webhook.rings.configuration.sources import Source, SourceVersion, config_source, sources, user_toml
 from webhook.rings.core.pod_parser import ring_pod
 from webhook.rings.core.pods import RingPod
@@ -163,8 +163,11 @@ class RelatedObjects:
             return [fault]
         if not service.ports or service.port_number(bind.port) or self._supplies_port(options, pod, bind):
             return []
-        # A provider in the ring counts as starting: only its package knows whether it exports a port.
-        backend = find_backend(service, "", (other for other in self._pods if other.ring == pod.ring), (), Views())
+        # An injected provider counts as starting: only its package knows whether it exports a port.
+        elsewhere = Neighbors(pods_in=lambda _: [other for other in self._pods if other.ring]).providers(pod, service)
+        backend = find_backend(
+            service, "", [*(other for other in self._pods if other.ring == pod.ring), *elsewhere], ()
+        )
         return Offer(pod, bind, Bind(bind.name, "", (PORT,)), b"{}", backend).problems
 
     def _supplies_port(self, options: Options, pod: RingPod, bind: ServiceBind) -> bool:

@@ -6,7 +6,7 @@ from typing import Any
 
 from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.keys import EVICTABLE_VOLUMES, INJECTED, LAUNCH_SCRIPT, PEERS, PREFIX
-from webhook.common.names.rings import Ring
+from webhook.common.names.rings import DEFAULT_RING, Ring
 from webhook.common.objects.raw import annotations_of, containers_of, mapping, running_containers, sequence
 from webhook.inject import (
     args,
@@ -140,6 +140,7 @@ def _inject_again(pod: Pod, stored: InjectionRecord | None, context: InjectionCo
         unwrapped = wrapper.remove(pod) if wrapper else pod
         bare_pod = without_injection(unwrapped, earlier)
         choices = EarlierChoices.from_container(container, earlier, wrapper.words if wrapper else ())
+        context = membership.with_earlier_ring(context, pod, earlier)
     outcome = _inject_bare_pod(bare_pod, context, choices)
     if outcome.record is None:
         return outcome
@@ -384,6 +385,8 @@ class _Injection:
         sums = {name: checksums(parts) for name, parts in patch.parts.items()}
         if self.command_line:
             sums[COMMAND_LINE] = self.command_line
+        is_implicit = "ring" not in spec.sources
+        is_implied_by_name = not spec.in_ring or is_implicit == (spec.options.ring == DEFAULT_RING)
         new_record = InjectionRecord(
             version=settings.version,
             commit=settings.commit,
@@ -394,6 +397,7 @@ class _Injection:
             sums=sums,
             ports=ports.explicit_ports(spec),
             scripts=patch.scripts,
+            implicit_ring=None if is_implied_by_name else is_implicit,
         )
         patch.set_members(self.metadata, "/metadata", "annotations", {**annotations, INJECTED: new_record.text()})
         return new_record

@@ -6,16 +6,20 @@ because a subPath is never updated.
 """
 
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any
 
-from webhook.common.names.keys import PEERS, PREFIX
-from webhook.common.objects.raw import mapping
+from webhook.common.names.keys import PEERS, PREFIX, RESTORE_LABEL
+from webhook.common.names.rings import DEFAULT_RING
+from webhook.common.objects.raw import mapping, string
 from webhook.common.text import quote_value
+from webhook.inject.annotations.context import InjectionContext
 from webhook.inject.annotations.flags import PEERS_DIRECTORY
 from webhook.inject.annotations.options import Options
 from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.annotations.spec import SupervisorSpec
-from webhook.inject.patch import Patch
+from webhook.inject.patch import Patch, Pod
+from webhook.inject.record import InjectionRecord
 from webhook.inject.volumes import Storage
 
 PEERS_VOLUME = "habitat-peers"
@@ -56,6 +60,16 @@ def dns_peer(spec: SupervisorSpec, service: str) -> str:
     """Return the ring's Service as a value for `--peer`."""
     port = spec.options.gossip_port
     return service if port == Options.gossip_port else f"{service}:{port}"
+
+
+def with_earlier_ring(context: InjectionContext, pod: Pod, earlier: InjectionRecord) -> InjectionContext:
+    """Keep a pod in its implicit ring if it exists, or comes from a backup, which restores Services after pods."""
+    labels = mapping(mapping(pod, "metadata"), "labels")
+    ring = string(labels, RING_LABEL) or string(labels, JOINS_LABEL)
+    if not (context.pod_exists or RESTORE_LABEL in labels) or not earlier.has_implicit_ring(ring):
+        return context
+    others = () if ring == DEFAULT_RING else context.implicit_rings or ()
+    return replace(context, implicit_rings=frozenset({ring, *others}))
 
 
 def prepare(spec: SupervisorSpec, storage: Storage) -> None:

@@ -13,6 +13,7 @@ from zlib import crc32
 import orjson
 
 from webhook.common.names.keys import INJECTED
+from webhook.common.names.rings import DEFAULT_RING
 from webhook.common.objects.raw import mapping, string
 
 NULL_SUFFIX = "=null"
@@ -61,6 +62,12 @@ class InjectionRecord:
     scripts: Mapping[str, Any] = field(default_factory=dict)
     """What the injected scripts do. `known_scripts.py` validates an entry when it needs one."""
 
+    implicit_ring: bool | None = None
+    """Whether the webhook has chosen the pod's ring. None means that it has, if the ring is `default`."""
+
+    def has_implicit_ring(self, ring_label: str) -> bool:
+        return ring_label == DEFAULT_RING if self.implicit_ring is None else self.implicit_ring
+
     def text(self) -> str:
         """Return the value of the annotation. Equal records have equal text."""
         fields: dict[str, Any] = {
@@ -77,6 +84,8 @@ class InjectionRecord:
             fields["commit"] = self.commit
         if self.scripts:
             fields["scripts"] = self.scripts
+        if self.implicit_ring is not None:
+            fields["implicitRing"] = self.implicit_ring
         return orjson.dumps(fields).decode()
 
     def members(self, collection: str) -> dict[str, int | None]:
@@ -134,6 +143,7 @@ def read(annotations: Mapping[str, Any]) -> InjectionRecord | None:
         commit=string(fields, "commit"),
         ignores_gateway_default=fields.get("ignoresGatewayDefault") is True,
         scripts=mapping(fields, "scripts"),
+        implicit_ring=implicit if isinstance(implicit := fields.get("implicitRing"), bool) else None,
     )
 
 

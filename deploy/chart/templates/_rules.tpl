@@ -35,6 +35,15 @@ The comment above each rule becomes its reason in docs/reference/permissions.md.
 - apiGroups: [""]
   resources: [secrets]
   verbs: [create]
+# To delete the key and the token of a service group's ring, hours after its last pod. The admission policy protects all other Secrets.
+- apiGroups: [""]
+  resources: [secrets]
+  verbs: [delete]
+# Copies of the keys of these rings, for the case that the master key is lost.
+- apiGroups: [""]
+  resources: [secrets]
+  resourceNames: [habitat-ring-key-copies]
+  verbs: [get, update]
 {{- with .Values.rings.adoptKeys }}
 # To adopt the keys of the rings in rings.adoptKeys, if they are not derived from the master key.
 - apiGroups: [""]
@@ -68,7 +77,7 @@ The comment above each rule becomes its reason in docs/reference/permissions.md.
   resources: [secrets]
   resourceNames: [habitat-webhook-ring-keys]
   verbs: [get]
-# The lists of rings without a key and of groups with applied values, for the webhook.
+# The lists for the webhook: rings without a key, groups with applied values, and namespaces that keep the ring default.
 - apiGroups: [""]
   resources: [configmaps]
   resourceNames: [{{ include "habitat-webhook.fullname" . }}-keyless-rings]
@@ -158,10 +167,15 @@ stolen token could read all.
 - apiGroups: [""]
   resources: [namespaces]
   verbs: [get, list, watch]
+# To know the namespaces whose workloads keep sharing the ring default. Watches metadata only.
+- apiGroups: [""]
+  resources: [services]
+  resourceNames: [habitat-ring-default]
+  verbs: [list, watch]
 {{- end }}
 
 {{- define "habitat-webhook.serveOwnRules" }}
-# The lists of rings without a key and of groups with applied values, which the controller writes.
+# The lists of rings and groups that the controller writes.
 - apiGroups: [""]
   resources: [configmaps]
   resourceNames: [{{ include "habitat-webhook.fullname" . }}-keyless-rings]

@@ -4,7 +4,7 @@
 {{- $account := include "habitat-webhook.controllerAccount" . }}
 {{- $user := printf "system:serviceaccount:%s:%s" .Release.Namespace $account }}
 {{- $managed := eq .Values.certificates.mode "managed" }}
-{{- $other := printf "variables.master || %srequest.operation != 'CREATE'" (ternary "variables.certificate || " "" $managed) }}
+{{- $other := printf "variables.master || variables.copies || %srequest.operation != 'CREATE'" (ternary "variables.certificate || " "" $managed) }}
 # These policies limit what the controller can do with its RBAC permissions. RBAC cannot restrict fields or name patterns, so
 # with permission to patch pods, a stolen token could change the image of any pod of the cluster. The policies run inside
 # the API server and apply only to requests of the controller's ServiceAccount.
@@ -13,7 +13,8 @@
 #              change, no create or delete, and no subresource
 #   services   create, change and delete headless Services named habitat-ring-* with our label
 #   secrets    create ring keys named habitat-ring-*-key, gateway tokens named habitat-ring-*-gateway-token and, in its own
-#              namespace, the master key from which they are derived. Never change or delete one{{ if $managed }}. Also write the CA and the
+#              namespace, the master key from which they are derived. Never change one, and delete only keys and tokens,
+#              except those of the ring default. Write habitat-ring-key-copies{{ if $managed }}. Also write the CA and the
 #              webhook's certificate in its own namespace, unless another program created them
 #   webhooks   change caBundle of configurations with our label, and nothing else{{ end }}
 #
@@ -316,13 +317,26 @@ spec:
     - name: labels
       expression: >-
         request.operation == 'CREATE' && has(object.metadata.labels) ? object.metadata.labels :
-        request.operation == 'UPDATE' && has(oldObject.metadata.labels) ? oldObject.metadata.labels : {}
+        request.operation != 'CREATE' && has(oldObject.metadata.labels) ? oldObject.metadata.labels : {}
+    - name: managed
+      expression: >-
+        'app.kubernetes.io/managed-by' in variables.labels &&
+        variables.labels['app.kubernetes.io/managed-by'] == 'habitat-webhook'
+    - name: copies
+      expression: >-
+        variables.managed && request.name == 'habitat-ring-key-copies' &&
+        (request.operation == 'DELETE' || object.type == 'Opaque')
+    # A name with a dot belongs to a shared ring.
+    - name: removable
+      expression: >-
+        variables.managed && request.operation == 'DELETE' &&
+        oldObject.metadata.name.matches('^habitat-ring-[^.]+-(key|gateway-token)$') &&
+        !oldObject.metadata.name.matches('^habitat-ring-default-(key|gateway-token)$')
     # In the controller's own namespace, except Secrets that another program created there.
     - name: own
       expression: >-
         request.userInfo.username == 'system:serviceaccount:' + request.namespace + ':{{ $account }}' &&
-        'app.kubernetes.io/managed-by' in variables.labels &&
-        variables.labels['app.kubernetes.io/managed-by'] == 'habitat-webhook'
+        variables.managed && request.operation != 'DELETE'
     # The master key, from which all ring keys are derived.
     - name: master
       expression: >-
@@ -337,11 +351,12 @@ spec:
     {{- end }}
   validations:
     # Replacing a ring's key would split the ring, because old and new pods could no longer communicate.
-    - expression: request.operation == 'CREATE'{{ if $managed }} || variables.certificate{{ end }}
+    - expression: >-
+        request.operation == 'CREATE' || variables.removable || variables.copies{{ if $managed }} || variables.certificate{{ end }}
       reason: Forbidden
-      message: the controller of habitat-webhook may create Secrets, and neither change nor delete one
+      message: the controller of habitat-webhook may create Secrets, delete those of rings, and change none
       messageExpression: >-
-        'the controller of habitat-webhook may create Secrets, and neither change nor delete one; this is ' +
+        'the controller of habitat-webhook may create Secrets, delete those of rings, and change none; this is ' +
         request.operation
     - expression: >-
         {{ $other }} ||

@@ -11,7 +11,7 @@ from typing import Any
 from testbed.supervisor.running.clock import Clock
 from webhook import __version__
 from webhook.common.kube.errors import ApiError
-from webhook.common.names.keys import INJECTED, PEERS, PREFIX
+from webhook.common.names.keys import INJECTED, PEERS, PREFIX, RESTORE_LABEL
 from webhook.common.names.rings import Ring
 from webhook.controller.settings import ControllerSettings
 from webhook.inject.env import RING_KEY
@@ -19,7 +19,7 @@ from webhook.inject.lifecycle import DEFAULT_GRACE_SECONDS
 from webhook.inject.membership import LEADER_LABEL, PEERS_VOLUME, RING_LABEL
 from webhook.inject.record import InjectionRecord
 from webhook.rings.core import keys, service
-from webhook.rings.core.pods import DELETION_COST, PEERS_MANAGER, RESTORE_LABEL, SELECTOR
+from webhook.rings.core.pods import DELETION_COST, PEERS_MANAGER, SELECTOR
 
 EPOCH = 1_760_000_000
 """The wall-clock time at which a run begins."""

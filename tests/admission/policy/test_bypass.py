@@ -96,7 +96,7 @@ DENIED = [
     ("deny: {peer: ['10.6.*']}", with_args("--peer=$(S)"), UNKNOWN),
     ("allow: {peer: ['10.1.*']}", with_args("--peer=10.1.0.1$(S)"), UNKNOWN),
     ("deny: {peer: ['10.6.*']}", with_args("--peer-watch-file=/etc/peers"), UNKNOWN),
-    ("deny: {bind: ['*:evil.*']}", with_args("--bind=a:$(S)"), UNKNOWN),
+    ("deny: {bind: ['*:evil.*']}", with_args("--bind=a:$(S)", ring="a"), UNKNOWN),
     ("deny: {event-meta: ['team=*']}", with_args("--event-meta=$(S)=1"), UNKNOWN),
     ("deny: {package: ['evil/*']}", with_args("run", "$(S)"), UNKNOWN),
     ("deny: {service: [evil]}", with_args("run", "$(S)"), UNKNOWN),

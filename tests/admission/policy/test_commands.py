@@ -79,7 +79,7 @@ def test_explain_shows_matching_rules_mismatches_and_sources_of_values(file: Pat
         "group forced policy rule base",
         "channel stable policy rule base",
         "org own pod",
-        "ring default built-in",
+        "ring redis--forced--own built-in",
     ):
         assert expected_line in lines
 

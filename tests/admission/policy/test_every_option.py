@@ -59,6 +59,7 @@ def values_of(name):
 
 
 def annotations(name, **more):
+    more |= {"ring": "shop"} if name == "bind" else {}
     return with_redis(**more) | {key: text for key, text in STREAM.items() if name.startswith("event-") and key != name}
 
 
@@ -125,7 +126,12 @@ INDIRECT = {
     "entrypoint": [("own Supervisor", a_pod(command=["hab", "sup", "run", "core/redis"]))],
     "shutdown-timeout": [("grace period", a_pod(spec={"terminationGracePeriodSeconds": 2002}))],
     "probes": [(flag, a_pod(args=flag.split())) for flag in ("--http-disable", "-D", TLS)],
-    "bind": [("the controller's variable", a_pod(env=[variable("HABITAT_SERVICE_BINDS", "b:service/b")]))],
+    "bind": [
+        (
+            "the controller's variable",
+            a_pod(with_redis(ring="a"), env=[variable("HABITAT_SERVICE_BINDS", "b:service/b")]),
+        )
+    ],
     "service-update-period": [("older variable", a_pod(env=[variable("HAB_UPDATE_STRATEGY_PERIOD_MS", "1")]))],
     "ring": [
         ("label beside dns", labeled({"habitat.sh/ring": "bad"}, ring="good", discovery="dns")),

@@ -56,7 +56,7 @@ def test_stronger_of_two_wins(stronger: Level, weaker: Level, option: str) -> No
 
 PAIRS = [("config-secret", "config-map"), ("data-claim", "data-volume"), ("peer", "discovery")]
 LAYERS = [Level.FORCE, Level.POD, Level.NAMESPACE, Level.DEFAULT]
-ALTERNATIVES = {"peer": "10.0.0.1", "discovery": "dns", "data-volume": "data"}
+ALTERNATIVES = {"peer": "10.0.0.1", "discovery": "services", "data-volume": "data"}
 
 
 @pytest.mark.parametrize(("option", "other"), [*PAIRS, *(pair[::-1] for pair in PAIRS)])

@@ -39,6 +39,7 @@ ANNOTATIONS = {
     "habitat.sh/group": "blue",
     "habitat.sh/topologie": "leader",
     "habitat.sh/bind": "a:b.d",
+    "habitat.sh/ring": "b",
     "habitat.sh/data-volume": NAME,
     "habitat.sh/gateway-auth": "none",
 }

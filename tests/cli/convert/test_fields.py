@@ -54,9 +54,13 @@ def test_convert_refuses_a_ring_secret_with_a_reserved_name() -> None:
 def test_convert_names_no_ring_after_a_secret_with_a_dot() -> None:
     conversion = converted(ringSecretName="ring.2018")
     annotations = conversion.workload["spec"]["template"]["metadata"]["annotations"]
-    assert annotations == {"habitat.sh/service": "redis", "habitat.sh/ring-key": "ring.2018"}
+    assert annotations == {
+        "habitat.sh/service": "redis",
+        "habitat.sh/ring-key": "ring.2018",
+        "habitat.sh/ring": "default",
+    }
     assert [row.text.rpartition(": ")[2] for row in conversion.rows if row.outcome is FieldOutcome.BY_HAND] == [
-        "set habitat.sh/ring"
+        "change habitat.sh/ring"
     ]
 
 

@@ -26,7 +26,7 @@ class Api(FakeApiServer):
         """Accept patches of pods and workloads that are not stored, because tests describe them only as RingPods."""
         if call.verb == "patch" and call.key not in self.objects[call.resource]:
             return {} if call.resource == "pods" else {"metadata": {"uid": "1"}}
-        assert call.verb != "delete" or call.body["preconditions"]["uid"]
+        assert (call.verb, call.resource) != ("delete", "services") or call.body["preconditions"]["uid"]
         return super().serve(call)
 
     def add_service(self, ring: Ring, annotations: dict[str, str] | None = None) -> Object:

@@ -15,7 +15,6 @@ from webhook.common.names.rings import Ring
 from webhook.controller.core.reconciliation import Reconciliation
 from webhook.controller.core.services import FOREIGN_RETRY_SECONDS
 from webhook.controller.core.writes import AnnotationChange
-from webhook.rings.core import service
 from webhook.rings.core.pods import UNKNOWN
 from webhook.rings.core.service import KEY_REVISION
 
@@ -75,26 +74,6 @@ def test_service_error_about_a_missing_namespace_is_raised(harness: Harness) -> 
     harness.api.refusals["create"] = ApiError(404, "NotFound", 'namespaces "shop" not found', details_kind="namespaces")
     with pytest.raises(ApiError, match="namespaces"):
         harness.reconciler.services.ensure(RING, [], None)
-
-
-def test_service_of_an_empty_ring_is_deleted_after_the_whole_linger(harness: Harness, clock: Clock) -> None:
-    harness.api.add_service(RING)
-    assert harness.reconcile().requeue_after == 300
-    clock.now += 3600
-    harness.controller.on_stopped_leading()
-    harness.controller.on_started_leading()
-    assert harness.reconcile().requeue_after == 300, "another controller may have led, and the ring may have had pods"
-    clock.now += 200
-    harness.reconcile(POD)
-    assert (harness.reconcile().requeue_after, harness.api.calls) == (300, [])
-    clock.now += 301
-    assert (harness.reconcile().requeue_after, harness.api.objects["services"]) == (None, {})
-
-
-def test_service_of_an_empty_ring_stays_while_it_names_a_key() -> None:
-    harness = Harness(ring_linger=0)
-    harness.api.add_service(RING, {service.KEY_REVISION: "default.shop-1"})
-    assert (harness.reconcile().requeue_after, harness.api.calls) == (None, [])
 
 
 def test_ring_that_is_not_shared_gets_an_event_and_no_peers(harness: Harness) -> None:

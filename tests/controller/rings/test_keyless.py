@@ -11,7 +11,7 @@ from testbed.controlplane.client import wait_for
 from testbed.rings.model.pods import keyed_pod
 from webhook.common.kube.errors import ApiError
 from webhook.common.names.rings import Ring
-from webhook.common.objects import applied_groups, keyless
+from webhook.common.objects import applied_groups, implicit_rings, keyless
 from webhook.common.runtime.log import Log
 from webhook.controller.core.keyless import KeylessRings
 from webhook.controller.healing.feature import Healing
@@ -58,7 +58,8 @@ def test_list_always_fits_into_a_config_map() -> None:
     rings = [f"{'r' * 50}.{number:063d}" for number in range(keyless.MAX_RINGS + 1)]
     groups = [applied_groups.entry(ring, group) for ring in rings for group in ("a.b", "c.d", "e.f", "g.h", "i.j")]
     assert len(groups) > applied_groups.MAX_GROUPS
-    assert sum(map(len, (keyless.data(rings) | applied_groups.data(groups)).values())) < 1024 * 1024
+    implicit = implicit_rings.data(Ring(f"{number:063}", "r" * 50) for number in range(2 * implicit_rings.MAX_RINGS))
+    assert sum(map(len, (keyless.data(rings) | applied_groups.data(groups) | implicit).values())) < 1024 * 1024
 
 
 @pytest.mark.parametrize("errors", [[], [ApiError(404, "NotFound", "no"), ApiError(500, "", "no")]])
@@ -77,7 +78,7 @@ def test_list_is_written_when_leadership_begins_and_when_it_changes(errors: list
     try:
         keyless_rings.put(RING, listed=True)
         leading.set()
-        keyless_rings.reset([])
+        keyless_rings.reset([], [])
         wait_for("the list", lambda: written() == [frozenset()])
         keyless_rings.put(RING, listed=False)
         keyless_rings.put(RING, listed=True)

@@ -9,6 +9,7 @@ from tests.controller.rings.harness import Harness
 from tests.rings.leaders.groups import state
 from webhook.common.findings.ring_codes import RingCode
 from webhook.common.kube.errors import ApiError
+from webhook.common.names.rings import Ring
 from webhook.controller.leaders.staleness import read_claim
 from webhook.rings.core import service
 from webhook.rings.leaders import record
@@ -39,9 +40,10 @@ def test_record_is_written_only_when_it_has_changed_or_the_service_has_lost_it(h
 
 def test_service_of_an_empty_ring_stays_while_claims_have_its_data(harness: Harness, clock: Clock) -> None:
     for claims in (True, False):
-        harness.api.add_service(RING, {service.LEADER_RECORDS: record.to_text({GROUP: state(claims=claims).record})})
+        named = Ring("shop", "named")
+        harness.api.add_service(named, {service.LEADER_RECORDS: record.to_text({GROUP: state(claims=claims).record})})
         for _ in range(2):
-            harness.reconcile()
+            harness.reconcile(ring=named)
             clock.now += 86400
         assert bool(harness.api.objects["services"]) is claims
 

@@ -11,7 +11,7 @@ from click.testing import Result
 
 from testbed.controlplane.client import Cluster, wait_for
 from testbed.installation.webhook_config import registration, shipped
-from testbed.processes.command_line import error_message, inject_with_engine, policy, run, template, workload
+from testbed.processes.command_line import error_message, inject_into_default_ring, policy, run, template, workload
 from testbed.processes.server import WebhookServer
 from testbed.samples.ring_pods import injected_pod, stored
 from testbed.servers.apiserver import FakeApiServer, webhook_deployment
@@ -67,7 +67,7 @@ def api(api: FakeApiServer) -> FakeApiServer:
     """Add a webhook that injects the test pod in namespace shop. The key v1/pods holds the pods to examine."""
     api["namespaces/shop"]["metadata"]["labels"] = ENABLED
     api["namespaces"] = [api["namespaces/shop"]]
-    api["shop/pods"] = inject_with_engine(dry_run.dry_run_pod())
+    api["shop/pods"] = inject_into_default_ring(dry_run.dry_run_pod())
     api.update(mutatingwebhookconfigurations=[shipped()], endpointslices=[{"endpoints": [{}]}])
     return api
 
@@ -131,7 +131,7 @@ def test_doctor_fix_does_not_change_the_leader_of_a_plan_that_fails(
     annotations = {"service": "postgresql", "package": package, "topology": "leader"}
     defaults = {"default.habitat.sh/log-format": "json"}
     api["namespaces"].append({"metadata": {"name": "live", "labels": ENABLED, "annotations": defaults}})
-    stale = inject_with_engine(pod("db", "StatefulSet", **annotations) | {"apiVersion": "v1", "kind": "Pod"})
+    stale = inject_into_default_ring(pod("db", "StatefulSet", **annotations) | {"apiVersion": "v1", "kind": "Pod"})
     owner = stateful("db", template(**annotations))
     stale["metadata"]["namespace"] = owner["metadata"]["namespace"] = "live"
     api.update({"v1/pods": [stale], "statefulsets": [owner], "db": {}})

@@ -13,7 +13,7 @@ spec:
     metadata:
       labels:
         app: web
-        habitat.sh/joins: default
+        habitat.sh/joins: web
         habitat.sh/service: web
         habitat.sh/group: default
         habitat.sh/topology: standalone
@@ -23,7 +23,7 @@ spec:
         habitat.sh/license: accept-no-persist
         habitat.sh/discovery: services
         habitat.sh/bind: database:service/postgresql-leader
-        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"509ce8e76923f86e","added":{"args":["--bind=database:database.$(HABITAT_POD_UID)","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HABITAT_POD_UID","HABITAT_SERVICE_BINDS","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"labels":["habitat.sh/joins","habitat.sh/service","habitat.sh/group","habitat.sh/topology","habitat.sh/discovery"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle"],"sums":{"env":[798631208,2645908018,2875234373,1047466048,1087750075,2507484197,751095044,652065297,1966401168,528314909,2225209023,1675332324,1828310547,530401600],"ports":[4070255881,753131160,3535920438],"readinessProbe":[3646070791,821479608],"startupProbe":[986938903,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[3433290045],"labels":[1052860110,1199329878,1052860110,2511422538,2102716993]},"ports":{"gossip_port":9639},"scripts":{"1317893303":{"checksProcess":true},"3514371429":{"sleepSeconds":2,"stopSeconds":30}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"ad75c68b1ce6d421","added":{"args":["--bind=database:database.$(HABITAT_POD_UID)","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HABITAT_POD_UID","HABITAT_SERVICE_BINDS","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"labels":["habitat.sh/joins","habitat.sh/service","habitat.sh/group","habitat.sh/topology","habitat.sh/discovery"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle"],"sums":{"env":[798631208,2645908018,2875234373,1047466048,1087750075,2507484197,2487923909,2120285561,1966401168,528314909,2225209023,336340294,3947067494,530401600],"ports":[4070255881,753131160,3535920438],"readinessProbe":[3646070791,821479608],"startupProbe":[986938903,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[3433290045],"labels":[1199329878,1199329878,1052860110,2511422538,2102716993]},"ports":{"gossip_port":9639},"scripts":{"1317893303":{"checksProcess":true},"3514371429":{"sleepSeconds":2,"stopSeconds":30}},"implicitRing":true}'
     spec:
       containers:
         - name: web
@@ -49,9 +49,9 @@ spec:
             - name: HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS
               value: "60"
             - name: HABITAT_RING
-              value: default
+              value: web
             - name: HABITAT_RING_SERVICE
-              value: habitat-ring-default.shop.svc.cluster.local
+              value: habitat-ring-web.shop.svc.cluster.local
             - name: HABITAT_POD_UID
               valueFrom:
                 fieldRef:
@@ -63,12 +63,12 @@ spec:
             - name: HAB_RING_KEY
               valueFrom:
                 secretKeyRef:
-                  name: habitat-ring-default-key
+                  name: habitat-ring-web-key
                   key: ring-key
             - name: HAB_SUP_GATEWAY_AUTH_TOKEN
               valueFrom:
                 secretKeyRef:
-                  name: habitat-ring-default-gateway-token
+                  name: habitat-ring-web-gateway-token
                   key: token
             - name: HAB_SUP_HTTP_THREADS
               value: $(HAB_SUP_GATEWAY_AUTH_TOKEN)+0

@@ -13,7 +13,7 @@ spec:
     metadata:
       labels:
         app: db
-        habitat.sh/ring: default
+        habitat.sh/ring: postgresql
         habitat.sh/service: postgresql
         habitat.sh/group: default
         habitat.sh/topology: standalone
@@ -21,7 +21,7 @@ spec:
         habitat.sh/service: postgresql
         habitat.sh/license: accept-no-persist
         habitat.sh/data-volume: data
-        habitat.sh/injected: '{"version":"0.1.0","container":"db","digest":"5905ceaa9ed65e9f","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/hab/svc/postgresql/data","/habitat"],"securityContext":["fsGroup","fsGroupChangePolicy"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","securityContext"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1675332324,1828310547,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1717315593,821479608],"startupProbe":[3204170519,4174605796],"livenessProbe":[3996837079,165595581],"lifecycle":[3885018574],"volumes":[3846790771],"volumeMounts":[1526684248,550353942],"securityContext":[841265288,1371960491],"labels":[1052860110,3650986170,1052860110,2511422538]},"scripts":{"878756187":{"checksProcess":true},"3442826053":{"sleepSeconds":2,"stopSeconds":30}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"db","digest":"ecb28ba9e615b1d5","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/hab/svc/postgresql/data","/habitat"],"securityContext":["fsGroup","fsGroupChangePolicy"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","securityContext"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,2532261120,121279383,2225209023,4102351766,2314391806,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1717315593,821479608],"startupProbe":[3204170519,4174605796],"livenessProbe":[3996837079,165595581],"lifecycle":[3885018574],"volumes":[3846790771],"volumeMounts":[1526684248,550353942],"securityContext":[841265288,1371960491],"labels":[3650986170,3650986170,1052860110,2511422538]},"scripts":{"878756187":{"checksProcess":true},"3442826053":{"sleepSeconds":2,"stopSeconds":30}},"implicitRing":true}'
     spec:
       containers:
         - name: db
@@ -47,20 +47,20 @@ spec:
             - name: HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS
               value: "60"
             - name: HABITAT_RING
-              value: default
+              value: postgresql
             - name: HABITAT_RING_SERVICE
-              value: habitat-ring-default.shop.svc.cluster.local
+              value: habitat-ring-postgresql.shop.svc.cluster.local
             - name: HAB_LICENSE
               value: accept-no-persist
             - name: HAB_RING_KEY
               valueFrom:
                 secretKeyRef:
-                  name: habitat-ring-default-key
+                  name: habitat-ring-postgresql-key
                   key: ring-key
             - name: HAB_SUP_GATEWAY_AUTH_TOKEN
               valueFrom:
                 secretKeyRef:
-                  name: habitat-ring-default-gateway-token
+                  name: habitat-ring-postgresql-gateway-token
                   key: token
             - name: HAB_SUP_HTTP_THREADS
               value: $(HAB_SUP_GATEWAY_AUTH_TOKEN)+0
@@ -226,9 +226,9 @@ spec:
           annotations:
             habitat.sh/service: report
             habitat.sh/license: accept-no-persist
-            habitat.sh/injected: '{"version":"0.1.0","container":"report","digest":"664da1a9ea0939a2","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","labels"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1675332324,1828310547,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1389524098,821479608],"startupProbe":[1942167968,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[1430676305],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[1052860110,2926486299,1052860110,2511422538]},"scripts":{"1577165000":{"checksProcess":true},"1515915487":{"stopSeconds":30}}}'
+            habitat.sh/injected: '{"version":"0.1.0","container":"report","digest":"0d5feea823b61bde","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","labels"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,1518724200,1832519175,2225209023,2167402725,1940151318,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1389524098,821479608],"startupProbe":[1942167968,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[1430676305],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[2926486299,2926486299,1052860110,2511422538]},"scripts":{"1577165000":{"checksProcess":true},"1515915487":{"stopSeconds":30}},"implicitRing":true}'
           labels:
-            habitat.sh/ring: default
+            habitat.sh/ring: report
             habitat.sh/service: report
             habitat.sh/group: default
             habitat.sh/topology: standalone
@@ -258,20 +258,20 @@ spec:
                 - name: HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS
                   value: "60"
                 - name: HABITAT_RING
-                  value: default
+                  value: report
                 - name: HABITAT_RING_SERVICE
-                  value: habitat-ring-default.shop.svc.cluster.local
+                  value: habitat-ring-report.shop.svc.cluster.local
                 - name: HAB_LICENSE
                   value: accept-no-persist
                 - name: HAB_RING_KEY
                   valueFrom:
                     secretKeyRef:
-                      name: habitat-ring-default-key
+                      name: habitat-ring-report-key
                       key: ring-key
                 - name: HAB_SUP_GATEWAY_AUTH_TOKEN
                   valueFrom:
                     secretKeyRef:
-                      name: habitat-ring-default-gateway-token
+                      name: habitat-ring-report-gateway-token
                       key: token
                 - name: HAB_SUP_HTTP_THREADS
                   value: $(HAB_SUP_GATEWAY_AUTH_TOKEN)+0
@@ -429,14 +429,14 @@ items:
         metadata:
           labels:
             app: agent
-            habitat.sh/ring: default
+            habitat.sh/ring: agent
             habitat.sh/service: agent
             habitat.sh/group: default
             habitat.sh/topology: standalone
           annotations:
             habitat.sh/service: agent
             habitat.sh/license: accept-no-persist
-            habitat.sh/injected: '{"version":"0.1.0","container":"agent","digest":"545a19d42968329f","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1675332324,1828310547,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2247540585,821479608],"startupProbe":[2726269948,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[1817514952],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[1052860110,4252408932,1052860110,2511422538]},"scripts":{"2927892882":{"checksProcess":true},"2471893797":{"sleepSeconds":2,"stopSeconds":30}}}'
+            habitat.sh/injected: '{"version":"0.1.0","container":"agent","digest":"fb0494f6d212ae13","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,2544603503,3410335415,2225209023,2974229578,2939573672,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2247540585,821479608],"startupProbe":[2726269948,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[1817514952],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[4252408932,4252408932,1052860110,2511422538]},"scripts":{"2927892882":{"checksProcess":true},"2471893797":{"sleepSeconds":2,"stopSeconds":30}},"implicitRing":true}'
         spec:
           containers:
             - name: agent
@@ -462,20 +462,20 @@ items:
                 - name: HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS
                   value: "60"
                 - name: HABITAT_RING
-                  value: default
+                  value: agent
                 - name: HABITAT_RING_SERVICE
-                  value: habitat-ring-default.shop.svc.cluster.local
+                  value: habitat-ring-agent.shop.svc.cluster.local
                 - name: HAB_LICENSE
                   value: accept-no-persist
                 - name: HAB_RING_KEY
                   valueFrom:
                     secretKeyRef:
-                      name: habitat-ring-default-key
+                      name: habitat-ring-agent-key
                       key: ring-key
                 - name: HAB_SUP_GATEWAY_AUTH_TOKEN
                   valueFrom:
                     secretKeyRef:
-                      name: habitat-ring-default-gateway-token
+                      name: habitat-ring-agent-gateway-token
                       key: token
                 - name: HAB_SUP_HTTP_THREADS
                   value: $(HAB_SUP_GATEWAY_AUTH_TOKEN)+0

@@ -16,7 +16,7 @@ spec:
     metadata:
       labels:
         app: redis
-        habitat.sh/ring: default
+        habitat.sh/ring: redis
         habitat.sh/service: redis
         habitat.sh/group: default
         habitat.sh/topology: standalone
@@ -25,7 +25,7 @@ spec:
         habitat.sh/service: redis
         # Accepts Chef's license for this pod. Without it, the Supervisor exits.
         habitat.sh/license: accept-no-persist
-        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"ab6bb5dabeaa19a6","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,387109734,2225209023,1675332324,1828310547,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2790890161,821479608],"startupProbe":[1005033147,4174605796],"livenessProbe":[3996837079,165595581],"lifecycle":[3160201088],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[1052860110,4031141910,1052860110,2511422538]},"scripts":{"685313989":{"checksProcess":true,"ports":[6379]},"4169719003":{"sleepSeconds":2,"stopSeconds":30}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"ca5fa5b7ec72ce61","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,699249083,4273501543,2225209023,327342513,3260124447,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2790890161,821479608],"startupProbe":[1005033147,4174605796],"livenessProbe":[3996837079,165595581],"lifecycle":[3160201088],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[4031141910,4031141910,1052860110,2511422538]},"scripts":{"685313989":{"checksProcess":true,"ports":[6379]},"4169719003":{"sleepSeconds":2,"stopSeconds":30}},"implicitRing":true}'
     spec:
       containers:
         - name: redis
@@ -66,20 +66,20 @@ spec:
             - name: HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS
               value: "60"
             - name: HABITAT_RING
-              value: default
+              value: redis
             - name: HABITAT_RING_SERVICE
-              value: habitat-ring-default.default.svc.cluster.local
+              value: habitat-ring-redis.default.svc.cluster.local
             - name: HAB_LICENSE
               value: accept-no-persist
             - name: HAB_RING_KEY
               valueFrom:
                 secretKeyRef:
-                  name: habitat-ring-default-key
+                  name: habitat-ring-redis-key
                   key: ring-key
             - name: HAB_SUP_GATEWAY_AUTH_TOKEN
               valueFrom:
                 secretKeyRef:
-                  name: habitat-ring-default-gateway-token
+                  name: habitat-ring-redis-gateway-token
                   key: token
             - name: HAB_SUP_HTTP_THREADS
               value: $(HAB_SUP_GATEWAY_AUTH_TOKEN)+0

@@ -92,9 +92,9 @@ spec:
           trap '' QUIT ALRM USR1 USR2
           for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
           while :; do sleep 86400 >/dev/null 2>&1 & until wait; do :; done; done
-        habitat.sh/injected: '{"version":"0.1.0","container":"hab","digest":"cc0dbd71ae20ba99","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_LAUNCH_BINARY","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"volumes":["habitat-config-copy","habitat-files-source","habitat-files","habitat-peers","habitat-launch-script"],"volumeMounts":["/hab/svc/web/files","/habitat","/habitat-launch-script"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-image-files","habitat-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes","habitat.sh/launch-script"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","volumes","volumeMounts","labels"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,953502341,1675332324,1828310547,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3646070791,821479608],"startupProbe":[3996837079,333798839],"livenessProbe":[3996837079,1012835923],"volumes":[635395364,1606525041,1453853257,3846790771,4261358659],"volumeMounts":[1019425243,550353942,4259250637],"labels":[1052860110,1199329878,1052860110,2511422538],"initContainers":[427890650,2547571808],"annotations":[3638989869,274920303]},"scripts":{"2380157264":{"stopSeconds":30}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"hab","digest":"10c7c26badfbca73","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_LAUNCH_BINARY","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"volumes":["habitat-config-copy","habitat-files-source","habitat-files","habitat-peers","habitat-launch-script"],"volumeMounts":["/hab/svc/web/files","/habitat","/habitat-launch-script"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-image-files","habitat-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes","habitat.sh/launch-script"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","volumes","volumeMounts","labels"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,2487923909,2120285561,2225209023,953502341,336340294,3947067494,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3646070791,821479608],"startupProbe":[3996837079,333798839],"livenessProbe":[3996837079,1012835923],"volumes":[635395364,1606525041,1453853257,3846790771,4261358659],"volumeMounts":[1019425243,550353942,4259250637],"labels":[1199329878,1199329878,1052860110,2511422538],"initContainers":[427890650,2547571808],"annotations":[3638989869,274920303]},"scripts":{"2380157264":{"stopSeconds":30}},"implicitRing":true}'
       labels:
-        habitat.sh/ring: default
+        habitat.sh/ring: web
         habitat.sh/service: web
         habitat.sh/group: default
         habitat.sh/topology: standalone
@@ -225,9 +225,9 @@ spec:
             - name: HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS
               value: "60"
             - name: HABITAT_RING
-              value: default
+              value: web
             - name: HABITAT_RING_SERVICE
-              value: habitat-ring-default.shop.svc.cluster.local
+              value: habitat-ring-web.shop.svc.cluster.local
             - name: HAB_LICENSE
               value: accept-no-persist
             - name: HAB_LAUNCH_BINARY
@@ -235,12 +235,12 @@ spec:
             - name: HAB_RING_KEY
               valueFrom:
                 secretKeyRef:
-                  name: habitat-ring-default-key
+                  name: habitat-ring-web-key
                   key: ring-key
             - name: HAB_SUP_GATEWAY_AUTH_TOKEN
               valueFrom:
                 secretKeyRef:
-                  name: habitat-ring-default-gateway-token
+                  name: habitat-ring-web-gateway-token
                   key: token
             - name: HAB_SUP_HTTP_THREADS
               value: $(HAB_SUP_GATEWAY_AUTH_TOKEN)+0

@@ -12,6 +12,7 @@ spec:
       labels: {app: web}
       annotations:
         habitat.sh/package: acme/web/1.0
+        habitat.sh/ring: shop
         habitat.sh/group: blue
         habitat.sh/topology: leader
         habitat.sh/license: accept-no-persist

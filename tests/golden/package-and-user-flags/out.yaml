@@ -13,17 +13,18 @@ spec:
     metadata:
       labels:
         app: web
-        habitat.sh/ring: default
+        habitat.sh/ring: shop
         habitat.sh/service: web
         habitat.sh/group: blue
         habitat.sh/topology: standalone
       annotations:
         habitat.sh/package: acme/web/1.0
+        habitat.sh/ring: shop
         habitat.sh/group: blue
         habitat.sh/topology: leader
         habitat.sh/license: accept-no-persist
         habitat.sh/log-format: json
-        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"35d1e23a4b25e3a3","added":{"args":["run","acme/web/1.0","--group=blue","--json-logging","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1675332324,1828310547,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2445822747,821479608],"startupProbe":[986938903,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[3433290045],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[1052860110,1199329878,4134804917,2511422538],"commandLine":[0,11,2567515266]},"scripts":{"1317893303":{"checksProcess":true},"3514371429":{"sleepSeconds":2,"stopSeconds":30}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"01340dea1b2be74c","added":{"args":["run","acme/web/1.0","--group=blue","--json-logging","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,3562830776,569482114,2225209023,3390620316,2534504102,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2445822747,821479608],"startupProbe":[986938903,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[3433290045],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[43185250,1199329878,4134804917,2511422538],"commandLine":[0,11,2567515266]},"scripts":{"1317893303":{"checksProcess":true},"3514371429":{"sleepSeconds":2,"stopSeconds":30}}}'
     spec:
       containers:
         - name: web
@@ -58,20 +59,20 @@ spec:
             - name: HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS
               value: "60"
             - name: HABITAT_RING
-              value: default
+              value: shop
             - name: HABITAT_RING_SERVICE
-              value: habitat-ring-default.shop.svc.cluster.local
+              value: habitat-ring-shop.shop.svc.cluster.local
             - name: HAB_LICENSE
               value: accept-no-persist
             - name: HAB_RING_KEY
               valueFrom:
                 secretKeyRef:
-                  name: habitat-ring-default-key
+                  name: habitat-ring-shop-key
                   key: ring-key
             - name: HAB_SUP_GATEWAY_AUTH_TOKEN
               valueFrom:
                 secretKeyRef:
-                  name: habitat-ring-default-gateway-token
+                  name: habitat-ring-shop-gateway-token
                   key: token
             - name: HAB_SUP_HTTP_THREADS
               value: $(HAB_SUP_GATEWAY_AUTH_TOKEN)+0

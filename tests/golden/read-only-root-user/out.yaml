@@ -13,7 +13,7 @@ spec:
     metadata:
       labels:
         app: web
-        habitat.sh/ring: default
+        habitat.sh/ring: web
         habitat.sh/service: web
         habitat.sh/group: default
         habitat.sh/topology: standalone
@@ -62,7 +62,7 @@ spec:
           for launcher in /hab/pkgs/*/*-launcher/*/*/bin/*-launch; do :; done
           [ -e "$launcher" ] || launcher=hab
           exec "$launcher" "$@"
-        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"aed6c364b742e85e","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_LAUNCH_BINARY","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-data","habitat-peers","habitat-sup","habitat-svc","habitat-launcher","habitat-cache","habitat-tmp","habitat-launch-script"],"volumeMounts":["/hab/svc/web/data","/habitat","/hab/sup","/hab/svc","/hab/launcher","/hab/cache","/tmp","/habitat-svc","/habitat-tmp","/habitat-launch-script"],"securityContext":["fsGroup","fsGroupChangePolicy"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-image-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes","habitat.sh/launch-script"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","securityContext","initContainers"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,953502341,1675332324,1828310547,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3646070791,821479608],"startupProbe":[986938903,4174605796],"livenessProbe":[3996837079,165595581],"lifecycle":[3433290045],"volumes":[4131719453,3846790771,1432293148,1502264795,900344556,2152871757,1926409340,4261358659],"volumeMounts":[2230766853,550353942,981794752,1405864031,3426196563,1882613590,2003159348,2306282350,476622192,4259250637],"securityContext":[841265288,1371960491],"labels":[1052860110,1199329878,1052860110,2511422538],"initContainers":[1867227575],"annotations":[2983132361,1827775900]},"scripts":{"203890064":{"renewsMemberId":true},"1317893303":{"checksProcess":true},"3514371429":{"sleepSeconds":2,"stopSeconds":30}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"e5839de1fea74ef1","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_LAUNCH_BINARY","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-data","habitat-peers","habitat-sup","habitat-svc","habitat-launcher","habitat-cache","habitat-tmp","habitat-launch-script"],"volumeMounts":["/hab/svc/web/data","/habitat","/hab/sup","/hab/svc","/hab/launcher","/hab/cache","/tmp","/habitat-svc","/habitat-tmp","/habitat-launch-script"],"securityContext":["fsGroup","fsGroupChangePolicy"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-image-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes","habitat.sh/launch-script"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","securityContext","initContainers"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,2487923909,2120285561,2225209023,953502341,336340294,3947067494,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3646070791,821479608],"startupProbe":[986938903,4174605796],"livenessProbe":[3996837079,165595581],"lifecycle":[3433290045],"volumes":[4131719453,3846790771,1432293148,1502264795,900344556,2152871757,1926409340,4261358659],"volumeMounts":[2230766853,550353942,981794752,1405864031,3426196563,1882613590,2003159348,2306282350,476622192,4259250637],"securityContext":[841265288,1371960491],"labels":[1199329878,1199329878,1052860110,2511422538],"initContainers":[1867227575],"annotations":[2983132361,1827775900]},"scripts":{"203890064":{"renewsMemberId":true},"1317893303":{"checksProcess":true},"3514371429":{"sleepSeconds":2,"stopSeconds":30}},"implicitRing":true}'
     spec:
       containers:
         - name: web
@@ -90,9 +90,9 @@ spec:
             - name: HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS
               value: "60"
             - name: HABITAT_RING
-              value: default
+              value: web
             - name: HABITAT_RING_SERVICE
-              value: habitat-ring-default.shop.svc.cluster.local
+              value: habitat-ring-web.shop.svc.cluster.local
             - name: HAB_LICENSE
               value: accept-no-persist
             - name: HAB_LAUNCH_BINARY
@@ -100,12 +100,12 @@ spec:
             - name: HAB_RING_KEY
               valueFrom:
                 secretKeyRef:
-                  name: habitat-ring-default-key
+                  name: habitat-ring-web-key
                   key: ring-key
             - name: HAB_SUP_GATEWAY_AUTH_TOKEN
               valueFrom:
                 secretKeyRef:
-                  name: habitat-ring-default-gateway-token
+                  name: habitat-ring-web-gateway-token
                   key: token
             - name: HAB_SUP_HTTP_THREADS
               value: $(HAB_SUP_GATEWAY_AUTH_TOKEN)+0

@@ -11,6 +11,7 @@ spec:
       labels: {app: shop}
       annotations:
         habitat.sh/service: shop
+        habitat.sh/ring: shop
         habitat.sh/license: accept-no-persist
         habitat.sh/bind: backend:service/web:http, database:service/postgresql-leader.data, cache:memcached.default, queue:service/queue
     spec:

@@ -12,15 +12,16 @@ spec:
     metadata:
       labels:
         app: shop
-        habitat.sh/ring: default
+        habitat.sh/ring: shop
         habitat.sh/service: shop
         habitat.sh/group: default
         habitat.sh/topology: standalone
       annotations:
         habitat.sh/service: shop
+        habitat.sh/ring: shop
         habitat.sh/license: accept-no-persist
         habitat.sh/bind: backend:service/web:http, database:service/postgresql-leader.data, cache:memcached.default, queue:service/queue
-        habitat.sh/injected: '{"version":"0.1.0","container":"shop","digest":"5036bc3a53419615","added":{"args":["--bind=backend:backend.$(HABITAT_POD_UID)","--bind=database:database.$(HABITAT_POD_UID)","--bind=cache:memcached.default","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HABITAT_POD_UID","HABITAT_SERVICE_BINDS","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,387109734,1966401168,868998667,2225209023,1675332324,1828310547,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[4007685724,821479608],"startupProbe":[2864757557,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[2300531723],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[1052860110,43185250,1052860110,2511422538],"commandLine":[0,6,4284515411]},"scripts":{"2371476500":{"checksProcess":true},"1590084719":{"sleepSeconds":2,"stopSeconds":30}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"shop","digest":"e4b6dbaf217b8d53","added":{"args":["--bind=backend:backend.$(HABITAT_POD_UID)","--bind=database:database.$(HABITAT_POD_UID)","--bind=cache:memcached.default","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HABITAT_POD_UID","HABITAT_SERVICE_BINDS","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,3562830776,1442884808,1966401168,868998667,2225209023,3390620316,2534504102,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[4007685724,821479608],"startupProbe":[2864757557,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[2300531723],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[43185250,43185250,1052860110,2511422538],"commandLine":[0,6,4284515411]},"scripts":{"2371476500":{"checksProcess":true},"1590084719":{"sleepSeconds":2,"stopSeconds":30}}}'
     spec:
       containers:
         - name: shop
@@ -50,9 +51,9 @@ spec:
             - name: HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS
               value: "60"
             - name: HABITAT_RING
-              value: default
+              value: shop
             - name: HABITAT_RING_SERVICE
-              value: habitat-ring-default.default.svc.cluster.local
+              value: habitat-ring-shop.default.svc.cluster.local
             - name: HABITAT_POD_UID
               valueFrom:
                 fieldRef:
@@ -64,12 +65,12 @@ spec:
             - name: HAB_RING_KEY
               valueFrom:
                 secretKeyRef:
-                  name: habitat-ring-default-key
+                  name: habitat-ring-shop-key
                   key: ring-key
             - name: HAB_SUP_GATEWAY_AUTH_TOKEN
               valueFrom:
                 secretKeyRef:
-                  name: habitat-ring-default-gateway-token
+                  name: habitat-ring-shop-gateway-token
                   key: token
             - name: HAB_SUP_HTTP_THREADS
               value: $(HAB_SUP_GATEWAY_AUTH_TOKEN)+0

@@ -13,7 +13,7 @@ spec:
     metadata:
       labels:
         app: web
-        habitat.sh/ring: default
+        habitat.sh/ring: web
         habitat.sh/service: web
         habitat.sh/group: default
         habitat.sh/topology: standalone
@@ -23,7 +23,7 @@ spec:
         habitat.sh/config-map: web-config
         habitat.sh/http-port: "7000"
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: habitat-config-copy
-        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"19cf447adc86da68","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-tcp"],"lifecycle":["preStop"],"volumes":["habitat-config","habitat-config-copy","habitat-peers"],"volumeMounts":["/hab/user/web/config","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"]},"created":["args","readinessProbe","startupProbe","lifecycle","initContainers"],"sums":{"env":[798631208,2645908018,2862805618,1087750075,2507484197,751095044,652065297,1675332324,1828310547,530401600],"ports":[1810901091],"readinessProbe":[483363657,821479608],"startupProbe":[986938903,4174605796],"lifecycle":[3433290045],"volumes":[1366992868,635395364,3846790771],"volumeMounts":[2707376408,550353942],"labels":[1052860110,1199329878,1052860110,2511422538],"initContainers":[214387904],"annotations":[3212645790]},"ports":{"http_port":8080},"scripts":{"1317893303":{"checksProcess":true},"3514371429":{"sleepSeconds":2,"stopSeconds":30}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"4deaa19c5bc6aed3","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-tcp"],"lifecycle":["preStop"],"volumes":["habitat-config","habitat-config-copy","habitat-peers"],"volumeMounts":["/hab/user/web/config","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"]},"created":["args","readinessProbe","startupProbe","lifecycle","initContainers"],"sums":{"env":[798631208,2645908018,2862805618,1087750075,2507484197,2487923909,2120285561,336340294,3947067494,530401600],"ports":[1810901091],"readinessProbe":[483363657,821479608],"startupProbe":[986938903,4174605796],"lifecycle":[3433290045],"volumes":[1366992868,635395364,3846790771],"volumeMounts":[2707376408,550353942],"labels":[1199329878,1199329878,1052860110,2511422538],"initContainers":[214387904],"annotations":[3212645790]},"ports":{"http_port":8080},"scripts":{"1317893303":{"checksProcess":true},"3514371429":{"sleepSeconds":2,"stopSeconds":30}},"implicitRing":true}'
     spec:
       volumes:
         - {name: scratch, emptyDir: {}}
@@ -65,18 +65,18 @@ spec:
             - name: HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS
               value: "60"
             - name: HABITAT_RING
-              value: default
+              value: web
             - name: HABITAT_RING_SERVICE
-              value: habitat-ring-default.shop.svc.cluster.local
+              value: habitat-ring-web.shop.svc.cluster.local
             - name: HAB_RING_KEY
               valueFrom:
                 secretKeyRef:
-                  name: habitat-ring-default-key
+                  name: habitat-ring-web-key
                   key: ring-key
             - name: HAB_SUP_GATEWAY_AUTH_TOKEN
               valueFrom:
                 secretKeyRef:
-                  name: habitat-ring-default-gateway-token
+                  name: habitat-ring-web-gateway-token
                   key: token
             - name: HAB_SUP_HTTP_THREADS
               value: $(HAB_SUP_GATEWAY_AUTH_TOKEN)+0

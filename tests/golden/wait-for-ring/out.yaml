@@ -72,10 +72,10 @@ metadata:
       for launcher in /hab/pkgs/*/*-launcher/*/*/bin/*-launch; do :; done
       [ -e "$launcher" ] || launcher=hab
       exec "$launcher" "$@"
-    habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"40147bb648658f53","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_LAUNCH_BINARY","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers","habitat-launch-script"],"volumeMounts":["/habitat","/habitat-launch-script"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"annotations":["habitat.sh/launch-script"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","labels"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,387109734,2225209023,953502341,1675332324,1828310547,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3646070791,821479608],"startupProbe":[2523266433,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[3433290045],"volumes":[3846790771,2009241405],"volumeMounts":[550353942,4259250637],"labels":[1052860110,1199329878,1052860110,2511422538],"annotations":[1590597499]},"scripts":{"373437322":{"renewsMemberId":true,"waitsForRing":true},"2964789033":{"checksProcess":true,"ports":[8080]},"3514371429":{"sleepSeconds":2,"stopSeconds":30}}}'
+    habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"08e7bf4991ed2670","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_LAUNCH_BINARY","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers","habitat-launch-script"],"volumeMounts":["/habitat","/habitat-launch-script"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"annotations":["habitat.sh/launch-script"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","labels"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,2487923909,1530814293,2225209023,953502341,336340294,3947067494,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3646070791,821479608],"startupProbe":[2523266433,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[3433290045],"volumes":[3846790771,2009241405],"volumeMounts":[550353942,4259250637],"labels":[1199329878,1199329878,1052860110,2511422538],"annotations":[1590597499]},"scripts":{"373437322":{"renewsMemberId":true,"waitsForRing":true},"2964789033":{"checksProcess":true,"ports":[8080]},"3514371429":{"sleepSeconds":2,"stopSeconds":30}},"implicitRing":true}'
     kustomize.toolkit.fluxcd.io/substitute: disabled
   labels:
-    habitat.sh/ring: default
+    habitat.sh/ring: web
     habitat.sh/service: web
     habitat.sh/group: default
     habitat.sh/topology: standalone
@@ -115,9 +115,9 @@ spec:
         - name: HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS
           value: "60"
         - name: HABITAT_RING
-          value: default
+          value: web
         - name: HABITAT_RING_SERVICE
-          value: habitat-ring-default.default.svc.cluster.local
+          value: habitat-ring-web.default.svc.cluster.local
         - name: HAB_LICENSE
           value: accept-no-persist
         - name: HAB_LAUNCH_BINARY
@@ -125,12 +125,12 @@ spec:
         - name: HAB_RING_KEY
           valueFrom:
             secretKeyRef:
-              name: habitat-ring-default-key
+              name: habitat-ring-web-key
               key: ring-key
         - name: HAB_SUP_GATEWAY_AUTH_TOKEN
           valueFrom:
             secretKeyRef:
-              name: habitat-ring-default-gateway-token
+              name: habitat-ring-web-gateway-token
               key: token
         - name: HAB_SUP_HTTP_THREADS
           value: $(HAB_SUP_GATEWAY_AUTH_TOKEN)+0

@@ -144,5 +144,7 @@ def test_label_in_place_of_the_annotation_gets_a_warning() -> None:
 
 @pytest.mark.parametrize(("bind", "count"), [("a:service.api", 1), ("a:b.c, d:svc.api", 1), ("a:services.api", 0)])
 def test_bind_to_a_group_of_the_package_service_stays_valid_with_a_warning(bind: str, count: int) -> None:
-    outcome = inject(workload(annotations=SERVICE | {"habitat.sh/bind": bind})["spec"]["template"])
+    outcome = inject(
+        workload(annotations=SERVICE | {"habitat.sh/bind": bind, "habitat.sh/ring": "a"})["spec"]["template"]
+    )
     assert (outcome.problems, len(outcome.advice)) == ((), count)

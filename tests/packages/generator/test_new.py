@@ -61,14 +61,19 @@ def run_new(builder: FakeBuilder, *arguments: str, **environment: str) -> Result
     return run("new", *arguments, "--offline", "--assume-new", HAB_BLDR_URL=builder.url, **environment)
 
 
+def with_its_ring(manifest: str) -> str:
+    """Uncomment the line that a bind to a service group needs."""
+    return manifest.replace("# habitat.sh/ring:", "habitat.sh/ring:")
+
+
 def generate(builder: FakeBuilder, *arguments: str, warnings: int = 0) -> list[dict[str, Any]]:
     """Return the generated objects. Assert that they can be injected, with this many warnings besides the license."""
     result = run_new(builder, *arguments)
     assert result.exit_code == 0, result.stderr
-    injected = inject(result.stdout)
+    injected = inject(with_its_ring(result.stdout))
     assert injected.exit_code == 0, injected.stderr
     assert "injected into container" in injected.stderr
-    assert len([text for text in warnings_at_apply(result.stdout) if "license" not in text]) == warnings
+    assert len([text for text in warnings_at_apply(with_its_ring(result.stdout)) if "license" not in text]) == warnings
     return parse_yaml_stream(result.stdout)
 
 

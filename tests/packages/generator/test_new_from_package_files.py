@@ -7,6 +7,7 @@ import pytest
 
 from testbed.processes.command_line import inject, parse_yaml_stream, run
 from testbed.samples.harts import SERVICE
+from tests.packages.generator.test_new import with_its_ring
 
 WEB = "acme/web/1.0.0/20261201000000"
 
@@ -24,7 +25,7 @@ def new(depot):
         line = ("--offline", "--assume-new", "--accept-license", "--image=registry.example.com", *options)
         result = run("new", "acme/web", "--builder", depot.url, *line)
         assert result.exit_code == 0, result.stderr
-        assert inject(result.stdout).exit_code == 0
+        assert inject(with_its_ring(result.stdout)).exit_code == 0
         return result
 
     return new

@@ -277,11 +277,11 @@ def test_stateful_set_is_checked_with_its_claim_templates(api: FakeApiServer, bu
 @pytest.mark.parametrize(
     ("arguments", "ring", "is_noticed"),
     [
-        (("--name=cache", "--group=default"), "default", True),
-        (("--name=cache", "--group=default", "--topology=standalone"), "default", True),
-        (("--name=cache",), "default", False),
+        (("--name=cache", "--group=default"), "redis", True),
+        (("--name=cache", "--group=default", "--topology=standalone"), "redis", True),
+        (("--name=cache",), "redis", False),
         (("--name=cache", "--group=default"), "other", False),
-        ((), "default", False),
+        ((), "redis", False),
     ],
 )
 def test_other_workload_in_the_same_group_is_noticed(

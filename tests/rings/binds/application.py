@@ -5,7 +5,7 @@ from functools import cache
 from unittest.mock import Mock
 
 from testbed.rings.model.client import ModelClient
-from testbed.rings.model.pods import NOW, numbered_pod
+from testbed.rings.model.pods import NOW, RING, numbered_pod
 from testbed.samples.ring_pods import with_fields
 from testbed.supervisor.age import former_members
 from testbed.supervisor.lab import Lab
@@ -13,6 +13,7 @@ from testbed.supervisor.running.supervisor import Supervisor
 from webhook.inject.annotations.binds import ServiceBind
 from webhook.inject.ring_wait import WAIT_SECONDS
 from webhook.rings.binds.bound_services import bound_service
+from webhook.rings.binds.neighbors import Neighbors
 from webhook.rings.core.awaited import awaited_hosts
 from webhook.rings.core.selectable import selectable
 from webhook.rings.gossip.rumors import frame
@@ -72,7 +73,7 @@ class Application:
 
     def start_controller(self):
         self.runner = RoundRunner(
-            self.client, find_service=lambda namespace, name: self.services.get((namespace, name))
+            self.client, neighbors=Neighbors(lambda namespace, name: self.services.get((namespace, name)))
         )
         self._due = 0.0
 
@@ -101,7 +102,8 @@ class Application:
     def _start(self, group, config, process=None, *, identity="", key=None, ready_after=4, sys_ip="", **fields):
         self._number += 1
         process = (process or {}) | {key: fields.pop(key) for key in ("package", "waits_for_binds") if key in fields}
-        peers = tuple(address for address, pod in self.pods.items() if pod.live and pod.gossips)[:3]
+        in_ring = (pod for pod in self.pods.values() if pod.ring == fields.get("ring", RING))
+        peers = tuple(pod.address for pod in in_ring if pod.live and pod.gossips)[:3]
         if not fields.get("gossips", True):
             peers = ()
             fields = {"address": f"{numbered_pod(self._number).address}:9639", "has_peers_file": False} | fields

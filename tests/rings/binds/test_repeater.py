@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from tests.rings.binds.application import CLUSTER_IP, Application
+from webhook.rings.binds.neighbors import Neighbors
 from webhook.rings.binds.repeater import REPORT_SECONDS
 from webhook.rings.gossip import reported, reported_services
 from webhook.rings.gossip.rumors import ElectionRumor
@@ -24,7 +25,9 @@ class Outage:
         self.consumer = app.consumer("backend:service/web", **options)
         app.run(10)
         self.pods, services, self.sent = list(app.pods.values()), dict(app.services), []
-        self.standby = RoundRunner(app.client, allowed=lambda: False, find_service=lambda *name: services.get(name))
+        self.standby = RoundRunner(
+            app.client, allowed=lambda: False, neighbors=Neighbors(lambda *name: services.get(name))
+        )
 
     @property
     def bind(self):

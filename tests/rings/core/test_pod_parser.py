@@ -11,7 +11,7 @@ import pytest
 from testbed.samples.ring_pods import NOW, stored
 from tests.support.allocations import allocated
 from webhook.common.names.rings import Ring
-from webhook.inject.annotations.context import InjectionContext
+from webhook.inject.annotations.context import ONLY_DEFAULT_RING, InjectionContext
 from webhook.inject.engine import inject
 from webhook.inject.patch import apply
 from webhook.rings.core.pod_parser import ring_pod
@@ -30,7 +30,7 @@ def injected(main: dict[str, Any] | None = None, **annotations: str) -> dict[str
         "metadata": {"name": "web-0", "namespace": "shop", "annotations": annotated},
         "spec": {"containers": [{"name": "log", "image": "l"}, {"name": "web", "image": "m"} | (main or {})]},
     }
-    outcome = inject(pod, InjectionContext(namespace="shop"))
+    outcome = inject(pod, InjectionContext("shop", implicit_rings=ONLY_DEFAULT_RING))
     assert outcome.operations, outcome.message()
     running = stored(apply(pod, outcome.operations), "10.1.2.3", owner="web-5d")
     running["metadata"]["ownerReferences"].insert(0, {"apiVersion": "v1", "kind": "Other", "name": "x", "uid": "u0"})

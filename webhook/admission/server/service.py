@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from webhook import __version__
 from webhook.admission.context import ContextBuilder
+from webhook.admission.default_rings import DefaultRings
 from webhook.admission.events import OwnerEvents
 from webhook.admission.keyless import KeylessRings
 from webhook.admission.namespaces import NamespaceCache
@@ -31,10 +32,14 @@ from webhook.common.runtime.http.port import Port
 from webhook.common.runtime.http.tls import Certificate
 from webhook.common.runtime.log import Log
 from webhook.common.runtime.settings import format_address
+from webhook.inject.annotations.context import ONLY_DEFAULT_RING
 
 if TYPE_CHECKING:
     from webhook.admission.policy.loaded import LoadedPolicy
     from webhook.admission.policy.policy import Policy
+
+_FIRST_LIST_SECONDS = 1.0
+"""How long the first reviews wait for each list of rings. The API server waits five seconds for a review."""
 
 _EVENT_FLUSH_SECONDS = 4.0
 """How long a stopping server keeps writing pending Events. The arbiter waits five seconds for a worker."""
@@ -65,14 +70,23 @@ class WebhookService:
         self.recorder = self._create_recorder(client) if client and settings.events else None
         self.namespaces = self._create_namespace_cache(client) if client else None
         self.keyless = self._create_keyless_rings(client) if client and settings.keyless_rings else None
+        self.default_rings = self._create_default_rings(client) if client else None
         self.policy = self._load_policy()
         self.watchdog = CpuWatchdog()
-        contexts = ContextBuilder(settings.engine_settings(), self.namespaces, self.policy, self.keyless)
+        contexts = ContextBuilder(
+            settings.engine_settings(), self.namespaces, self.policy, self.keyless, self._implicit_rings
+        )
         events = OwnerEvents(self.recorder) if self.recorder else None
         reviewer = Reviewer(contexts, self.metrics, self.log, watchdog=self.watchdog, events=events)
         self.guard = RolloutGuard(client, self.metrics, self.log) if client else None
         self.app = create_app(reviewer, self.guard)
         self.ports = (self._review_port_config(reviewer.errors), self._health_port_config(reviewer.errors))
+
+    def _implicit_rings(self, namespace: str) -> frozenset[str] | None:
+        if self.default_rings is not None:
+            return self.default_rings.implicit_in(namespace)
+        # An installation without access to the API server never learns which namespaces have to keep their ring.
+        return ONLY_DEFAULT_RING if self.settings.own_namespace else frozenset()
 
     def _review_port_config(self, errors: ErrorRecorder) -> PortConfig:
         settings = self.settings
@@ -127,8 +141,12 @@ class WebhookService:
         if self.namespaces is not None:
             self.namespaces.start()
             self.metrics.watch_namespaces(self.namespaces)
-        if self.keyless is not None:
-            self.keyless.start()
+        # A worker that replaces another one gets reviews at once, because its pod is Ready.
+        lists = [each for each in (self.keyless, self.default_rings) if each is not None]
+        for each in lists:
+            each.start()
+        for each in lists:
+            each.wait(_FIRST_LIST_SECONDS)
         if self.recorder is not None:
             self.recorder.start()
         listen, metrics_listen = (format_address(port.address) for port in ports)
@@ -195,6 +213,11 @@ class WebhookService:
     def _create_keyless_rings(self, client: Client) -> KeylessRings:
         rings = KeylessRings(client, self.settings.own_namespace, self.settings.keyless_rings, self.log)
         self._readiness["keyless rings"] = rings.not_ready_reason
+        return rings
+
+    def _create_default_rings(self, client: Client) -> DefaultRings:
+        rings = DefaultRings(client, self.log)
+        self._readiness["default rings"] = rings.not_ready_reason
         return rings
 
     def _create_recorder(self, client: Client) -> Recorder:

@@ -51,7 +51,7 @@ class ServeSettings:
     namespaces: str = setting(
         "watch",
         "watch: read the labels and defaults of namespaces from the API server. none: do not call the API server. "
-        "Namespaces then have no defaults.",
+        "Namespaces then have no defaults. With --own-namespace, pods that name no ring then share the ring default.",
         choices=NAMESPACE_MODES,
     )
     kubeconfig: Path = setting(Path(), "Kubeconfig file. Default: the pod's ServiceAccount, or else $KUBECONFIG.")

@@ -12,6 +12,7 @@ from webhook.admission.policy.policy import Policy
 from webhook.admission.policy.subject import NAME_LABEL
 from webhook.cli.group import Command
 from webhook.cli.manifests.metadata import metadata_type_problems, validate_namespace
+from webhook.cli.manifests.rings import with_rings_of_manifests
 from webhook.cli.options.common import connection_options, domain_option, namespace_option, shared_rings_option
 from webhook.cli.options.manifests import FILE, policy_options, recursive_option
 from webhook.cli.output import codes
@@ -34,7 +35,7 @@ from webhook.diagnosis.explain.explanation import explain as explain_subject
 from webhook.diagnosis.explain.installation_context import DEFAULT_INSTALLATION, InstallationContext
 from webhook.diagnosis.explain.installed import shipped_entries
 from webhook.diagnosis.explain.resources import BY_KIND, BY_KUBECTL_NAME, POD, Resource, resource_for_kind
-from webhook.diagnosis.queries import read_namespace
+from webhook.diagnosis.queries import read_implicit_rings, read_namespace
 from webhook.diagnosis.related_objects import RelatedObjects
 from webhook.inject.annotations.shape import type_problems
 from webhook.inject.decide import INJECTION_LABEL
@@ -133,6 +134,11 @@ def explain(
             name: _resolve_namespace(name, namespace_manifests.get(name, {}), query, client, assumptions)
             for name in dict.fromkeys(subject.namespace for subject in subjects)
         }
+        overridden = with_rings_of_manifests(overridden, manifests, default_namespace)
+        if client is not None:
+            for name in namespaces:
+                with api_errors(client, f"get Services in namespace {name}"):
+                    overridden = overridden.with_rings(name, read_implicit_rings(client, name))
     related = RelatedObjects(lambda _word: manifests, default_namespace, overridden, namespaces.get)
     explanations = [
         replace(

@@ -10,6 +10,7 @@ from webhook.cli.group import Command
 from webhook.cli.manifests.injection import inject_workload
 from webhook.cli.manifests.metadata import namespace_lookup
 from webhook.cli.manifests.pipeline import transform_manifests
+from webhook.cli.manifests.rings import with_rings_of_manifests
 from webhook.cli.manifests.strictness import judge_warnings, parse_codes
 from webhook.cli.manifests.templates import ASSUMED_NAMESPACE, for_each_template
 from webhook.cli.options.common import domain_option, parsed_by, shared_rings_option
@@ -73,7 +74,9 @@ def inject(
     probes, and volumes that the Habitat Supervisor in their image needs. All other objects are printed unchanged. The
     webhook does not change the resulting pods again, unless it has settings that this command was not given.
 
-    If the input contains a Namespace, its labels and defaults apply to the workloads in that namespace.
+    If the input contains a Namespace, its labels and defaults apply to the workloads in that namespace. If it
+    contains the Service habitat-ring-default, the workloads that name no ring keep sharing that ring. A workload from a
+    cluster needs the Service of its ring in the input, unless it names the ring.
 
     The report has the warnings of `kubectl apply`. If the input has a Service, ConfigMap or Secret that a workload
     needs, it also has what `status` would find wrong with that object.
@@ -87,6 +90,7 @@ def inject(
     def read(word: str) -> Iterator[KubeObject]:
         return (item for document in manifests.with_word(word) for item in iter_objects(document.value))
 
+    installation = with_rings_of_manifests(installation, read("habitat-ring-"), namespace or ASSUMED_NAMESPACE)
     related = RelatedObjects(read, namespace or ASSUMED_NAMESPACE, installation, find_namespace)
     inject_template = partial(
         inject_workload, installation=installation, find_namespace=find_namespace, related=related

@@ -15,7 +15,7 @@ from webhook.cli.convert.fields import FieldOutcome, ReportRow
 from webhook.cli.convert.parser import ParsedHabitat, parse_habitat
 from webhook.common.commands import command
 from webhook.common.names.keys import PREFIX, USER_TOML
-from webhook.common.names.rings import RING
+from webhook.common.names.rings import DEFAULT_RING, RING
 from webhook.common.objects.volumes import data_folder
 from webhook.common.text import escape_controls, quote_value
 from webhook.inject.annotations.context import InjectionContext
@@ -202,6 +202,7 @@ class _Converter:
             if secret := self.values.get(path):
                 options[option] = secret
                 self._check_secret(path, secret, key)
+        options["ring"] = DEFAULT_RING  # The operator has one ring for each namespace.
         if key_secret := self.values.get(_RING_SECRET):
             self._set_ring(options, key_secret)
         if self._mounts_data_directory():
@@ -260,7 +261,7 @@ class _Converter:
             options["ring"] = secret
             return
         what = f"{PREFIX}ring-key: {secret}; pods with another key cannot be in the same ring"
-        text = f"{what}, and this one cannot have the same name as its key: set {PREFIX}ring"
+        text = f"{what}, and this one cannot have the same name as its key: change {PREFIX}ring"
         self.parsed.report(_RING_SECRET, text, FieldOutcome.BY_HAND)
 
     # Storage

@@ -1,6 +1,7 @@
 """Inject a workload's pod template, or remove the injection, and describe the result for the report."""
 
 from collections.abc import Callable
+from dataclasses import replace
 
 import jsonpatch
 
@@ -47,6 +48,9 @@ def inject_workload(
     context = installation.injection_context(
         namespace, find_namespace(namespace), workload.pod, workload.claim_templates
     )
+    is_from_cluster = workload.kind != "Pod" and value_at(workload.value, ("metadata", "uid"))
+    if is_from_cluster and namespace not in installation.implicit_rings:
+        context = replace(context, implicit_rings=None)  # Its pods must stay in their ring.
     # A template that is not injected is checked only for malformed metadata, which can hide its annotations.
     will_inject = decide(workload.template, context) is None
     in_template = type_problems(workload.template, template_field(workload)) if will_inject else []

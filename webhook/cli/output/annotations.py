@@ -172,6 +172,6 @@ def _allowed_values(option: Option) -> str:
 
 def _default_text(option: Option) -> str:
     """Return the built-in default as it would be written in the annotation, or "" if there is none."""
-    if option.default is None:
+    if option.default is None or option.name == "ring":  # The ring depends on the service group.
         return ""
     return ",".join(option.default) if isinstance(option.default, tuple) else str(option.default)

@@ -373,6 +373,16 @@ class RingCode(FindingKind, Enum):
         ),
         Trait.REPLACES_PODS,
     )
+    BOUND_GROUP_ELSEWHERE = (
+        "BoundGroupElsewhere",
+        Severity.ERROR,
+        "A bind names a service group that runs only in another ring, so the consumer never finds its members.",
+        (
+            "Set habitat.sh/ring on the consumer to the provider's ring. Or bind to the provider's Service, as in "
+            "habitat.sh/bind: NAME:service/SERVICE, which needs no shared ring."
+        ),
+        Trait.REPLACES_PODS,
+    )
     BOUND_GROUP_DRAINS = (
         "BoundGroupDrains",
         Severity.NOTE,
@@ -988,6 +998,16 @@ class RingCode(FindingKind, Enum):
         Severity.NOTE,
         "The ring may have pods in other namespaces. Without them, dead addresses and groups are not reported.",
         "Run the command with -A. This requires permission to list pods in all namespaces.",
+        Trait.STATUS_ONLY,
+    )
+    DEFAULT_RING_SHARED = (
+        "DefaultRingShared",
+        Severity.NOTE,
+        (
+            "The namespace keeps the ring default of an earlier version. Each pod in it can read the secrets of the "
+            "other workloads, and change their settings."
+        ),
+        f"Give each service group a ring of its own: {DOCS_URL}/rings.md#separate-the-workloads-of-a-namespace",
         Trait.STATUS_ONLY,
     )
     RING_EMPTY = (

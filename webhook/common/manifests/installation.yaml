@@ -233,6 +233,15 @@ rules:
   - apiGroups: [""]
     resources: [secrets]
     verbs: [create]
+  # To delete the key and the token of a service group's ring, hours after its last pod. The admission policy protects all other Secrets.
+  - apiGroups: [""]
+    resources: [secrets]
+    verbs: [delete]
+  # Copies of the keys of these rings, for the case that the master key is lost.
+  - apiGroups: [""]
+    resources: [secrets]
+    resourceNames: [habitat-ring-key-copies]
+    verbs: [get, update]
   # To adopt the keys of the rings in rings.adoptKeys, if they are not derived from the master key.
   - apiGroups: [""]
     resources: [secrets]
@@ -296,6 +305,11 @@ rules:
   - apiGroups: [""]
     resources: [namespaces]
     verbs: [get, list, watch]
+  # To know the namespaces whose workloads keep sharing the ring default. Watches metadata only.
+  - apiGroups: [""]
+    resources: [services]
+    resourceNames: [habitat-ring-default]
+    verbs: [list, watch]
 
 ---
 # Source: habitat-webhook/templates/rbac.yaml
@@ -376,7 +390,7 @@ rules:
     resources: [secrets]
     resourceNames: [habitat-webhook-ring-keys]
     verbs: [get]
-  # The lists of rings without a key and of groups with applied values, for the webhook.
+  # The lists for the webhook: rings without a key, groups with applied values, and namespaces that keep the ring default.
   - apiGroups: [""]
     resources: [configmaps]
     resourceNames: [habitat-webhook-keyless-rings]
@@ -424,7 +438,7 @@ metadata:
     app.kubernetes.io/name: habitat-webhook
     app.kubernetes.io/version: version-placeholder
 rules:
-  # The lists of rings without a key and of groups with applied values, which the controller writes.
+  # The lists of rings and groups that the controller writes.
   - apiGroups: [""]
     resources: [configmaps]
     resourceNames: [habitat-webhook-keyless-rings]
@@ -520,7 +534,7 @@ metadata:
     app.kubernetes.io/name: habitat-webhook
     app.kubernetes.io/version: version-placeholder
   annotations:
-    chart.habitat.sh/permissions: '{"habitat-webhook-certificates":{"cluster":[{"apiGroups":["admissionregistration.k8s.io"],"resources":["mutatingwebhookconfigurations","validatingwebhookconfigurations"],"verbs":["list","watch"]},{"apiGroups":["admissionregistration.k8s.io"],"resourceNames":["habitat-webhook"],"resources":["mutatingwebhookconfigurations","validatingwebhookconfigurations"],"verbs":["patch"]}],"own":[{"apiGroups":[""],"resourceNames":["habitat-webhook-ca","habitat-webhook-tls"],"resources":["secrets"],"verbs":["get","update"]},{"apiGroups":[""],"resources":["secrets"],"verbs":["create"]}]},"habitat-webhook-controller":{"cluster":[{"apiGroups":[""],"resources":["namespaces"],"verbs":["list"]}],"own":[{"apiGroups":["coordination.k8s.io"],"resourceNames":["habitat-webhook-controller"],"resources":["leases"],"verbs":["get","update"]},{"apiGroups":[""],"resourceNames":["habitat-webhook-ring-keys"],"resources":["secrets"],"verbs":["get"]},{"apiGroups":[""],"resourceNames":["habitat-webhook-keyless-rings"],"resources":["configmaps"],"verbs":["patch"]},{"apiGroups":["coordination.k8s.io"],"resources":["leases"],"verbs":["create"]},{"apiGroups":[""],"resources":["secrets"],"verbs":["create"]}],"teams":[{"apiGroups":[""],"resources":["pods"],"verbs":["list","watch","patch"]},{"apiGroups":[""],"resources":["events"],"verbs":["list"]},{"apiGroups":[""],"resources":["services"],"verbs":["list","watch","create","update","delete"]},{"apiGroups":[""],"resources":["persistentvolumeclaims"],"verbs":["get"]},{"apiGroups":[""],"resources":["configmaps"],"verbs":["get","list","watch"]},{"apiGroups":[""],"resources":["secrets"],"verbs":["create"]},{"apiGroups":[""],"resourceNames":["habitat-ring-default-key"],"resources":["secrets"],"verbs":["get"]},{"apiGroups":["events.k8s.io"],"resources":["events"],"verbs":["create","patch"]}]}}'
+    chart.habitat.sh/permissions: '{"habitat-webhook-certificates":{"cluster":[{"apiGroups":["admissionregistration.k8s.io"],"resources":["mutatingwebhookconfigurations","validatingwebhookconfigurations"],"verbs":["list","watch"]},{"apiGroups":["admissionregistration.k8s.io"],"resourceNames":["habitat-webhook"],"resources":["mutatingwebhookconfigurations","validatingwebhookconfigurations"],"verbs":["patch"]}],"own":[{"apiGroups":[""],"resourceNames":["habitat-webhook-ca","habitat-webhook-tls"],"resources":["secrets"],"verbs":["get","update"]},{"apiGroups":[""],"resources":["secrets"],"verbs":["create"]}]},"habitat-webhook-controller":{"cluster":[{"apiGroups":[""],"resources":["namespaces"],"verbs":["list"]}],"own":[{"apiGroups":["coordination.k8s.io"],"resourceNames":["habitat-webhook-controller"],"resources":["leases"],"verbs":["get","update"]},{"apiGroups":[""],"resourceNames":["habitat-webhook-ring-keys"],"resources":["secrets"],"verbs":["get"]},{"apiGroups":[""],"resourceNames":["habitat-webhook-keyless-rings"],"resources":["configmaps"],"verbs":["patch"]},{"apiGroups":["coordination.k8s.io"],"resources":["leases"],"verbs":["create"]},{"apiGroups":[""],"resources":["secrets"],"verbs":["create"]}],"teams":[{"apiGroups":[""],"resources":["pods"],"verbs":["list","watch","patch"]},{"apiGroups":[""],"resources":["events"],"verbs":["list"]},{"apiGroups":[""],"resources":["services"],"verbs":["list","watch","create","update","delete"]},{"apiGroups":[""],"resources":["persistentvolumeclaims"],"verbs":["get"]},{"apiGroups":[""],"resources":["configmaps"],"verbs":["get","list","watch"]},{"apiGroups":[""],"resources":["secrets"],"verbs":["create"]},{"apiGroups":[""],"resources":["secrets"],"verbs":["delete"]},{"apiGroups":[""],"resourceNames":["habitat-ring-key-copies"],"resources":["secrets"],"verbs":["get","update"]},{"apiGroups":[""],"resourceNames":["habitat-ring-default-key"],"resources":["secrets"],"verbs":["get"]},{"apiGroups":["events.k8s.io"],"resources":["events"],"verbs":["create","patch"]}]}}'
 spec:
   replicas: 2
   selector:
@@ -632,7 +646,7 @@ metadata:
     app.kubernetes.io/name: habitat-webhook
     app.kubernetes.io/version: version-placeholder
   annotations:
-    chart.habitat.sh/permissions: '{"habitat-webhook":{"cluster":[{"apiGroups":[""],"resources":["namespaces"],"verbs":["get","list","watch"]}],"own":[{"apiGroups":[""],"resourceNames":["habitat-webhook-keyless-rings"],"resources":["configmaps"],"verbs":["list","watch"]}],"teams":[{"apiGroups":[""],"resources":["pods"],"verbs":["get"]},{"apiGroups":["apps"],"resources":["statefulsets"],"verbs":["get"]},{"apiGroups":["events.k8s.io"],"resources":["events"],"verbs":["create","patch"]}]}}'
+    chart.habitat.sh/permissions: '{"habitat-webhook":{"cluster":[{"apiGroups":[""],"resources":["namespaces"],"verbs":["get","list","watch"]},{"apiGroups":[""],"resourceNames":["habitat-ring-default"],"resources":["services"],"verbs":["list","watch"]}],"own":[{"apiGroups":[""],"resourceNames":["habitat-webhook-keyless-rings"],"resources":["configmaps"],"verbs":["list","watch"]}],"teams":[{"apiGroups":[""],"resources":["pods"],"verbs":["get"]},{"apiGroups":["apps"],"resources":["statefulsets"],"verbs":["get"]},{"apiGroups":["events.k8s.io"],"resources":["events"],"verbs":["create","patch"]}]}}'
 spec:
   replicas: 2
   selector:
@@ -1098,7 +1112,8 @@ spec:
 #              change, no create or delete, and no subresource
 #   services   create, change and delete headless Services named habitat-ring-* with our label
 #   secrets    create ring keys named habitat-ring-*-key, gateway tokens named habitat-ring-*-gateway-token and, in its own
-#              namespace, the master key from which they are derived. Never change or delete one. Also write the CA and the
+#              namespace, the master key from which they are derived. Never change one, and delete only keys and tokens,
+#              except those of the ring default. Write habitat-ring-key-copies. Also write the CA and the
 #              webhook's certificate in its own namespace, unless another program created them
 #   webhooks   change caBundle of configurations with our label, and nothing else
 #
@@ -1388,13 +1403,26 @@ spec:
     - name: labels
       expression: >-
         request.operation == 'CREATE' && has(object.metadata.labels) ? object.metadata.labels :
-        request.operation == 'UPDATE' && has(oldObject.metadata.labels) ? oldObject.metadata.labels : {}
+        request.operation != 'CREATE' && has(oldObject.metadata.labels) ? oldObject.metadata.labels : {}
+    - name: managed
+      expression: >-
+        'app.kubernetes.io/managed-by' in variables.labels &&
+        variables.labels['app.kubernetes.io/managed-by'] == 'habitat-webhook'
+    - name: copies
+      expression: >-
+        variables.managed && request.name == 'habitat-ring-key-copies' &&
+        (request.operation == 'DELETE' || object.type == 'Opaque')
+    # A name with a dot belongs to a shared ring.
+    - name: removable
+      expression: >-
+        variables.managed && request.operation == 'DELETE' &&
+        oldObject.metadata.name.matches('^habitat-ring-[^.]+-(key|gateway-token)$') &&
+        !oldObject.metadata.name.matches('^habitat-ring-default-(key|gateway-token)$')
     # In the controller's own namespace, except Secrets that another program created there.
     - name: own
       expression: >-
         request.userInfo.username == 'system:serviceaccount:' + request.namespace + ':habitat-webhook-controller' &&
-        'app.kubernetes.io/managed-by' in variables.labels &&
-        variables.labels['app.kubernetes.io/managed-by'] == 'habitat-webhook'
+        variables.managed && request.operation != 'DELETE'
     # The master key, from which all ring keys are derived.
     - name: master
       expression: >-
@@ -1407,14 +1435,15 @@ spec:
         object.metadata.name == 'habitat-webhook-tls' && object.type == 'kubernetes.io/tls')
   validations:
     # Replacing a ring's key would split the ring, because old and new pods could no longer communicate.
-    - expression: request.operation == 'CREATE' || variables.certificate
+    - expression: >-
+        request.operation == 'CREATE' || variables.removable || variables.copies || variables.certificate
       reason: Forbidden
-      message: the controller of habitat-webhook may create Secrets, and neither change nor delete one
+      message: the controller of habitat-webhook may create Secrets, delete those of rings, and change none
       messageExpression: >-
-        'the controller of habitat-webhook may create Secrets, and neither change nor delete one; this is ' +
+        'the controller of habitat-webhook may create Secrets, delete those of rings, and change none; this is ' +
         request.operation
     - expression: >-
-        variables.master || variables.certificate || request.operation != 'CREATE' ||
+        variables.master || variables.copies || variables.certificate || request.operation != 'CREATE' ||
         object.metadata.name.matches('^habitat-ring-.+-(key|gateway-token)$') && has(object.metadata.labels) &&
         'app.kubernetes.io/managed-by' in object.metadata.labels &&
         object.metadata.labels['app.kubernetes.io/managed-by'] == 'habitat-webhook'
@@ -1422,12 +1451,12 @@ spec:
       message: >-
         the controller of habitat-webhook may create only Secrets of ring keys and gateway tokens: named
         habitat-ring-*-key or habitat-ring-*-gateway-token, and labeled app.kubernetes.io/managed-by=habitat-webhook
-    - expression: "variables.master || variables.certificate || request.operation != 'CREATE' || has(object.immutable) && object.immutable"
+    - expression: "variables.master || variables.copies || variables.certificate || request.operation != 'CREATE' || has(object.immutable) && object.immutable"
       reason: Forbidden
       message: "the controller of habitat-webhook may create only immutable Secrets: immutable must be true"
     # Kubernetes writes the token of any named ServiceAccount into a Secret of type kubernetes.io/service-account-token.
     - expression: >-
-        variables.master || variables.certificate || request.operation != 'CREATE' ||
+        variables.master || variables.copies || variables.certificate || request.operation != 'CREATE' ||
         object.type == 'Opaque' && has(object.data) && size(object.data) == 1 &&
         (object.metadata.name.endsWith('-key') ? 'ring-key' in object.data :
         'token' in object.data && size(object.data['token']) > 0)

@@ -32,6 +32,9 @@ PRIVATE_FILES = "private-files"
 """The value that RECOMMENDED has instead of "true" if the service's private files must also stay private."""
 RECOMMENDED_VALUES = ("true", PRIVATE_FILES)
 
+RESTORE_LABEL = "velero.io/restore-name"
+"""Velero puts this label on each object that it restores (pkg/restore/restore.go, `addRestoreLabels`)."""
+
 EVICTABLE_VOLUMES = "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"
 """The only annotation of another project that the webhook adds to pods."""
 

@@ -5,6 +5,7 @@ A ring is identified by its namespace and its name. Pods in its namespace call i
 controller reads them.
 """
 
+import hashlib
 import re
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass
@@ -20,6 +21,12 @@ RING = pattern_kind(
     " name.namespace for a shared ring in another namespace, at most 63 characters in total",
     max_length=63,
 )
+DEFAULT_RING = "default"
+"""The ring that all workloads of a namespace shared up to 0.12.0, and that such a namespace keeps."""
+
+_MAX_NAME_LENGTH = 50
+_HASH_LENGTH = 16
+_PLAIN_NAME = re.compile(r"[a-z0-9]+(?:-[a-z0-9]+)*")
 _NAMESPACE = re.compile(r"[a-z0-9](?:[-a-z0-9]{0,61}[a-z0-9])?")
 _SERVICE = "habitat-ring-{}"
 _KEY_SECRET = "habitat-ring-{}-key"  # noqa: S105 -- the name of a Secret
@@ -38,6 +45,12 @@ class Ring:
         """Return the ring that a pod's label refers to. Raises ValueError if the label is invalid."""
         name, _, namespace = RING.parse(label).partition(".")
         return cls(namespace or pod_namespace, name)
+
+    @classmethod
+    def of_service(cls, namespace: str, service: str) -> Self | None:
+        """Return the ring whose Service has this name, or None."""
+        name = service.removeprefix(_SERVICE.format(""))
+        return cls(namespace, name) if name not in ("", service) else None
 
     @classmethod
     def placeholder(cls, namespace: str) -> Self:
@@ -72,6 +85,28 @@ class Ring:
     def token_secret_in(self, namespace: str) -> str:
         """Return the name of the Secret with the managed gateway token for pods in a namespace."""
         return _TOKEN_SECRET.format(self.label_in(namespace))
+
+
+def own_ring_name(service: str, group: str, org: str | None) -> str:
+    """Return the name of a service group's own ring: "redis" for redis.default, and "redis--cache" for redis.cache.
+
+    Different groups get different names, because only a name with a hash has three dashes in a row. This is a stored
+    format: a running group would be split if its next pod got another name.
+    """
+    parts = [service, group, org] if org else [service] if group == "default" else [service, group]
+    name = "--".join(parts)
+    if len(name) <= _MAX_NAME_LENGTH and name != DEFAULT_RING and all(map(_PLAIN_NAME.fullmatch, parts)):
+        return name
+    digest = hashlib.sha256(".".join(parts).encode(errors="replace")).hexdigest()[:_HASH_LENGTH]
+    readable = re.sub("[^a-z0-9-]", "-", name.lower()).lstrip("-") or "group"
+    return f"{readable[: _MAX_NAME_LENGTH - _HASH_LENGTH - 3]}---{digest}"
+
+
+def own_ring_of(service_group: str) -> str:
+    """Return the same for a group as a bind names it: SERVICE.GROUP[@ORG]."""
+    name, _, org = service_group.partition("@")
+    service, _, group = name.partition(".")
+    return own_ring_name(service, group, org)
 
 
 def shared_rings(text: str) -> frozenset[str]:

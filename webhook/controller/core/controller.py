@@ -15,7 +15,7 @@ from webhook.common.kube.events import Recorder
 from webhook.common.kube.informer import Informer
 from webhook.common.kube.queue import WorkQueue
 from webhook.common.kube.scope import ScopedInformer, collection_paths
-from webhook.common.names.rings import Ring
+from webhook.common.names.rings import DEFAULT_RING, Ring
 from webhook.common.runtime.log import Log, format_stack
 from webhook.controller.core.context import RingContext
 from webhook.controller.core.feature import Feature
@@ -80,7 +80,7 @@ class RingController:
         self._informers: list[ScopedInformer[Any]] = []
         self._pods = self.watch("pods", _project_pod, self._on_pod, labels=SELECTOR, on_relist=self._on_pods_relisted)
         services = self.watch("services", service.projection, self._on_service, labels="=".join(service.MANAGED_BY))
-        self.reconciler = Reconciler(self.context, services, self._notify_features)
+        self.reconciler = Reconciler(self.context, services, self._notify_features, queue.add_after)
         name, check = settings.keyless_rings, settings.key_check
         self.keyless = KeylessRings(client, namespace, name, check=check, allowed=allowed, log=log)
         self._threads = [threading.Thread(target=self._work, name=f"ring-{n}", daemon=True) for n in range(WORKERS)]
@@ -141,8 +141,9 @@ class RingController:
     def on_started_leading(self) -> None:
         self._on_lease_moved(is_active=True)
         self._leading.set()
-        self.keyless.reset([ring for ring in self._index.rings() if self._runs_without_key(ring)])
-        for ring in {*self._index.rings(), *self.reconciler.services.rings()}:
+        rings = {*self._index.rings(), *self.reconciler.services.rings()}
+        self.keyless.reset(filter(self._runs_without_key, self._index.rings()), filter(self._is_implicit, rings))
+        for ring in rings:
             self.queue.add(ring)
             self._notify_features(ring)
 
@@ -166,6 +167,10 @@ class RingController:
     def _runs_without_key(self, ring: Ring) -> bool:
         pods = self._index.pods(ring)
         return not ring.is_placeholder and runs_without_key(ring, pods, self.reconciler.services.cached(ring))
+
+    def _is_implicit(self, ring: Ring) -> bool:
+        services = self.reconciler.services
+        return services.keeps_default_ring(ring.namespace) if ring.name == DEFAULT_RING else services.is_implicit(ring)
 
     def _on_pod(self, old: RingPod | None, new: RingPod | None) -> None:
         rings: set[Ring] = set()
@@ -229,6 +234,7 @@ class RingController:
     def _reconcile(self, ring: Ring) -> None:
         try:
             self.keyless.put(ring, listed=self._runs_without_key(ring))
+            self.keyless.put_implicit(ring, listed=self._is_implicit(ring))
             reconciled = self.reconciler.reconcile(ring)
         except NotLeadingError:
             # A Lease that is renewed late comes back without a call of `on_started_leading`.

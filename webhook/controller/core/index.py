@@ -141,16 +141,32 @@ class PodIndex:
         with self._lock:
             return list(self._rings)
 
+    def pods_in(self, namespace: str) -> list[RingPod]:
+        """Return the pods of a namespace that are in a ring."""
+        return self._in_rings(("pods", namespace))
+
+    def consumers_in(self, namespace: str) -> list[RingPod]:
+        """Return those of them that bind to Services."""
+        return self._in_rings(("consumers", namespace))
+
+    def _in_rings(self, key: _Key) -> list[RingPod]:
+        with self._lock:
+            pods = [self._pods[uid] for uid in self._uids_by_key.get(key, ())]
+        return [pod for pod in pods if pod.ring and self.admits(pod.ring, pod.namespace)]
+
     def using(self, kind: str, namespace: str, name: str) -> set[Ring]:
-        """Return the rings with a pod that mounts this "ConfigMap" or "Secret", or binds to this "Service"."""
+        """Return the rings with a pod that uses this "ConfigMap", "Secret", "Service", or foreign "ring key"."""
         with self._lock:
             return {self.ring_of(self._pods[uid]) for uid in self._uids_by_key.get((kind, namespace, name), ())}
 
 
 def _lookup_keys(pod: RingPod) -> list[_Key]:
-    """Return what a pod is looked up by: the objects that it uses, and its workload if it may have data."""
+    """Return what a pod is looked up by: its namespace, the objects that it uses, and its workload if it has data."""
     config = pod.config
     mounted = {("ConfigMap", config.map), ("Secret", config.secret), ("Secret", config.files)}
     keys: list[_Key] = [(kind, pod.namespace, name) for kind, name in mounted if name]
     keys += {("Service", bind.namespace, bind.service) for bind in pod.service_binds}
+    keys += [("pods", pod.namespace), ("consumers", pod.namespace)] if pod.service_binds else [("pods", pod.namespace)]
+    if pod.key.secret and not (pod.ring and pod.key.secret == pod.ring.key_secret_in(pod.namespace)):
+        keys.append(("ring key", pod.namespace, pod.key.secret))
     return [*keys, ("workload", *pod.workload)] if pod.has_leader_topology or pod.keeps_data else keys

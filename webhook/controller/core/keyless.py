@@ -1,17 +1,17 @@
 """List the rings that run without a key in a ConfigMap, so that `serve` gives their new pods none.
 
 Pods with a key and pods without one cannot join each other, so a running ring must stay as it is. The same
-ConfigMap lists the groups whose new pods wait for applied values.
+ConfigMap lists the groups whose new pods wait for applied values, and the namespaces that keep the ring `default`.
 """
 
 import threading
 import time
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterable
 
 from webhook.common.kube.client import ApiError, Client
 from webhook.common.kube.paths import path_to
-from webhook.common.names.rings import Ring
-from webhook.common.objects import applied_groups, keyless
+from webhook.common.names.rings import DEFAULT_RING, Ring
+from webhook.common.objects import applied_groups, implicit_rings, keyless
 from webhook.common.runtime.backoff import backoff
 from webhook.common.runtime.log import Log
 
@@ -32,14 +32,15 @@ class KeylessRings:
         self._log = log
         self._lock = threading.Lock()
         self._rings: set[str] = set()
+        self._implicit: set[Ring] = set()
         self._applied: dict[Ring, set[str]] = {}
         self._due = threading.Event()
         self._stopping = False
 
-    def reset(self, rings: Collection[Ring]) -> None:
-        """Publish all rings that run without a key, because leadership has begun."""
+    def reset(self, rings: Iterable[Ring], implicit: Iterable[Ring]) -> None:
+        """Publish all rings that run without a key, and the implicit ones, because leadership has begun."""
         with self._lock:
-            self._rings = set(map(str, rings))
+            self._rings, self._implicit = set(map(str, rings)), set(implicit)
         self._due.set()
 
     def put(self, ring: Ring, *, listed: bool) -> None:
@@ -49,6 +50,18 @@ class KeylessRings:
                 return
             (self._rings.add if listed else self._rings.discard)(str(ring))
         self._due.set()
+
+    def put_implicit(self, ring: Ring, *, listed: bool) -> None:
+        """Say whether a ring is implicit. The webhook needs to know that only beside an implicit ring `default`."""
+        with self._lock:
+            if listed == (ring in self._implicit):
+                return
+            (self._implicit.add if listed else self._implicit.discard)(ring)
+            if ring.name == DEFAULT_RING or self._is_beside_default(ring):
+                self._due.set()
+
+    def _is_beside_default(self, ring: Ring) -> bool:
+        return Ring(ring.namespace, DEFAULT_RING) in self._implicit
 
     def put_applied(self, ring: Ring, groups: Collection[str]) -> None:
         """Replace the groups of a ring that have applied values."""
@@ -79,6 +92,7 @@ class KeylessRings:
             return False
         with self._lock:
             data = keyless.data(self._rings) | applied_groups.data(set().union(*self._applied.values()))
+            data |= implicit_rings.data(filter(self._is_beside_default, self._implicit))
         try:
             self._client.patch(self._path, {"data": data})
         except ApiError as error:

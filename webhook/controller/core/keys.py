@@ -23,9 +23,10 @@ from webhook.common.kube.client import ApiError
 from webhook.common.kube.election import NotLeadingError
 from webhook.common.kube.errors import NO_RESPONSE, none_on_status
 from webhook.common.kube.paths import path_to
-from webhook.common.names.rings import Ring
+from webhook.common.names.rings import DEFAULT_RING, Ring
 from webhook.controller.core import secrets
 from webhook.controller.core.context import RingContext
+from webhook.controller.core.key_copies import KeyCopies
 from webhook.controller.core.reconciliation import Reconciliation
 from webhook.controller.core.services import ServiceReconciler
 from webhook.rings.core import keys
@@ -43,6 +44,7 @@ class _KeyState:
     revision: str
     """The revision of the key in use. It is kept while the Service that names it is recreated."""
     key: RingKey | None = None
+    copied: RingKey | None = None
     checked: dict[str, float] = field(default_factory=dict)
     """When the Secret in each namespace was last checked."""
     missing: set[str] = field(default_factory=set)
@@ -62,8 +64,8 @@ class _Progress:
 class KeyReconciler:
     """Maintains the managed keys of all rings. Only one worker has a ring at a time."""
 
-    def __init__(self, context: RingContext, services: ServiceReconciler) -> None:
-        self.context, self.services = context, services
+    def __init__(self, context: RingContext, services: ServiceReconciler, copies: KeyCopies) -> None:
+        self.context, self.services, self.copies = context, services, copies
         self._lock = threading.Lock()  # Only one worker reads or creates the master key.
         self._master: MasterKey | None = None
         self._rings: dict[Ring, _KeyState] = {}
@@ -74,6 +76,7 @@ class KeyReconciler:
         """Forget the checks. The keys stay, because a standby needs them, too."""
         self._rings = {ring: _KeyState(state.revision, state.key) for ring, state in self._rings.copy().items()}
         self._master_due = -math.inf
+        self._with_copy: set[Ring] = set()  # The copy of a key is removed when the ring's Service has been.
 
     def forget(self, ring: Ring) -> None:
         self._rings.pop(ring, None)
@@ -116,6 +119,14 @@ class KeyReconciler:
         """Forget the key of an empty ring. Terminating members still get messages."""
         if not run.pods:
             self.forget(run.ring)
+            if run.ring in self._with_copy and self.services.cached(run.ring) is None:
+                self._with_copy.discard(run.ring)
+                self.copies.put(run.ring, None)
+            elif self._needs_copy(run.ring):
+                self._with_copy.add(run.ring)
+
+    def _needs_copy(self, ring: Ring) -> bool:
+        return ring.name != DEFAULT_RING and self.services.is_implicit(ring)
 
     def reconcile(self, run: Reconciliation) -> None:
         """Reconcile the Service, and create each missing Secret in an attempt of its own."""
@@ -149,6 +160,10 @@ class KeyReconciler:
             name: partial(self._ensure_secret, ring, users, state, progress) for name, users in by_namespace.items()
         }
         secrets.run_due("key", checks, state.checked, secrets.interval(self.context, len(self._rings)), run)
+        if state.key and state.key != state.copied and self._needs_copy(ring):
+            state.copied = state.key
+            self._with_copy.add(ring)
+            self.copies.put(ring, state.key)
         if progress.secret_created:
             note = f"The ring {ring} has its key, {state.revision}."
             self.services.event(ring, with_key, EventReason.RING_KEY_CREATED, note)
@@ -204,8 +219,11 @@ class KeyReconciler:
         derived = self.master_key().key_of(ring)
         if derived.revision == state.revision:
             return derived
-        if state.key or ring.name not in self.context.settings.adopted():
+        if state.key:
             return state.key
+        if ring.name not in self.context.settings.adopted():
+            copy = self.copies.read(ring) if self._needs_copy(ring) else None
+            return copy if copy and state.revision in (copy.revision, keys.unknown_revision(ring)) else None
         stored = self._get(ring.namespace, ring.key_secret_in(ring.namespace), absent=(403, 404))
         return keys.read_ring_key(stored or {})
 

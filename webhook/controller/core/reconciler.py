@@ -6,7 +6,9 @@ from typing import Any
 
 from webhook.common.names.rings import Ring
 from webhook.controller.core.context import RingContext
+from webhook.controller.core.empty_rings import EmptyRings
 from webhook.controller.core.feature import Steps
+from webhook.controller.core.key_copies import KeyCopies
 from webhook.controller.core.keys import KeyReconciler
 from webhook.controller.core.peers import PeerReconciler
 from webhook.controller.core.reconciliation import Failure, Reconciliation, Step
@@ -17,10 +19,18 @@ from webhook.controller.refusals import RETRY_SECONDS
 
 
 class Reconciler:
-    """Runs the steps. `services` is the cache of a watch, and `on_tokens` gets a ring whose tokens have changed."""
+    """Runs the steps.
+
+    `services` is the cache of a watch. `on_tokens` gets a ring whose tokens have changed, and `enqueue` one to
+    reconcile after some seconds.
+    """
 
     def __init__(
-        self, context: RingContext, services: Mapping[str, dict[str, Any]], on_tokens: Callable[[Ring], None]
+        self,
+        context: RingContext,
+        services: Mapping[str, dict[str, Any]],
+        on_tokens: Callable[[Ring], None],
+        enqueue: Callable[[Ring, float], None],
     ) -> None:
         self.context = context
         self.added = Steps()
@@ -28,24 +38,34 @@ class Reconciler:
         self.writer = PodWriter(context)
         self.services = ServiceReconciler(context, services)
         self.peers = PeerReconciler(context, self.writer)
-        self.keys = KeyReconciler(context, self.services)
+        self.copies = KeyCopies(context, enqueue)
+        self.keys = KeyReconciler(context, self.services, self.copies)
+        self.empty = EmptyRings(context, self.services)
         self.tokens = TokenReconciler(context, self.keys, on_tokens)
         self._failed: dict[Ring, dict[str, Failure]] = {}  # Only one worker has a ring at a time.
 
     def _steps(self, run: Reconciliation) -> list[Step]:
         added, peers, keys, tokens, services = self.added, self.peers, self.keys, self.tokens, self.services
         if run.ring.is_placeholder:
-            return [peers.report_unshared_rings, *added.without_ring]
+            return [peers.report_unshared_rings, self.copies.reconcile, *added.without_ring]
         if run.active:
             steps = [peers.reconcile, peers.write_awaited, *added.after_peers, services.await_restore]
             steps += [keys.reconcile, tokens.reconcile, peers.report_stranded_pods]
         else:
-            steps = [keys.release, tokens.reconcile, services.delete_if_unused]
-        return [*added.first, *added.before_peers, *steps, *added.last]
+            steps = [keys.release, tokens.reconcile, services.release]
+        return [*added.first, *added.before_peers, *steps, self.empty.reconcile, *added.last]
 
     def clear(self) -> None:
         """Forget everything, because this process has got or lost the Lease."""
-        for part in (self.keys, self.tokens, self.services, self.context.refusals, self._failed):
+        for part in (
+            self.keys,
+            self.copies,
+            self.tokens,
+            self.services,
+            self.empty,
+            self.context.refusals,
+            self._failed,
+        ):
             part.clear()
 
     def reconcile(self, ring: Ring) -> Reconciliation:

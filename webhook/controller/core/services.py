@@ -1,7 +1,7 @@
 """Create, repair and delete the headless Services of rings."""
 
 import time
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import datetime
 from typing import Any
 
@@ -10,7 +10,8 @@ from webhook.common.findings.model import FindingKind
 from webhook.common.findings.ring_codes import RingCode
 from webhook.common.findings.writes import Write
 from webhook.common.kube.client import ApiError
-from webhook.common.names.rings import Ring
+from webhook.common.names.rings import DEFAULT_RING, Ring
+from webhook.common.objects import implicit_rings
 from webhook.common.text import join_clauses
 from webhook.controller.core.context import RingContext, owners_of
 from webhook.controller.core.metrics import Result
@@ -45,7 +46,6 @@ class ServiceReconciler:
         context.metrics.foreign.set_function(lambda: len(self._foreign))
 
     def clear(self) -> None:
-        self._empty_since: dict[Ring, float] = {}
         self._just_created: dict[Ring, tuple[float, dict[str, Any]]] = {}  # An entry stays until the watch shows it.
         self._foreign: dict[Ring, float] = {}  # When the name was last seen to be taken.
 
@@ -76,16 +76,31 @@ class ServiceReconciler:
         created = (self.cached(ring) or {}).get("metadata", {}).get("creationTimestamp")
         return datetime.fromisoformat(created).timestamp() if created else 0.0
 
+    def is_implicit(self, ring: Ring) -> bool:
+        """Return whether the ring's Service says that the webhook has chosen the ring. Call this from any thread."""
+        current = self.cached(ring)
+        return current is not None and implicit_rings.is_implicit(ring, current)
+
+    def keeps_default_ring(self, namespace: str) -> bool:
+        """Return whether the pods of a namespace that name no ring share the ring `default`."""
+        ring = Ring(namespace, DEFAULT_RING)
+        return self.is_implicit(ring) or any(pod.has_implicit_ring for pod in self.context.index.pods(ring))
+
+    def _becomes_implicit(self, ring: Ring, pods: Iterable[RingPod]) -> bool:
+        """Ignore a pod with a ring of its own beside `default`. It has bypassed the webhook, and must move no group."""
+        if self.is_implicit(ring) or not any(pod.has_implicit_ring and pod.namespace == ring.namespace for pod in pods):
+            return False
+        return ring.name == DEFAULT_RING or not self.keeps_default_ring(ring.namespace)
+
     def is_foreign(self, ring: Ring) -> bool:
         """Return whether the Service that has the ring's name belongs to another program."""
         return ring in self._foreign
 
-    def ensure(self, ring: Ring, pods: Iterable[RingPod], revision: str | None) -> float | None:
+    def ensure(self, ring: Ring, pods: Sequence[RingPod], revision: str | None) -> float | None:
         """Create or repair the Service of a ring that has pods, and return the seconds until the next attempt.
 
         `revision` is that of the ring's managed key, or None if it has none.
         """
-        self._empty_since.pop(ring, None)
         current = self.cached(ring)
         if current is None:
             remaining = self._foreign.get(ring, -FOREIGN_RETRY_SECONDS) + FOREIGN_RETRY_SECONDS - time.monotonic()
@@ -93,7 +108,8 @@ class ServiceReconciler:
         self._foreign.pop(ring, None)
         if current["metadata"].get("deletionTimestamp"):
             return WATCH_LAG_SECONDS
-        if not service.drift(current) and (revision is None or service.key_revision(current)):
+        becomes_implicit = self._becomes_implicit(ring, pods)
+        if not (service.drift(current) or becomes_implicit) and (revision is None or service.key_revision(current)):
             return None
         current = self.read(ring)
         if current is None or not service.is_ours(current):
@@ -108,6 +124,8 @@ class ServiceReconciler:
         repaired = service.repair(current)
         if revision and service.key_revision(current) is None:
             repaired = service.with_annotation(repaired or current, service.KEY_REVISION, revision)
+        if becomes_implicit:
+            repaired = service.with_origin(repaired or current, ring, implicit=True)
         if repaired is not None and not self.replace(ring, repaired):
             return WATCH_LAG_SECONDS
         if reasons:
@@ -121,26 +139,13 @@ class ServiceReconciler:
             run.awaits_service = True
             run.requeue_delays.append(_RESTORE_CHECK_SECONDS)
 
-    def delete_if_unused(self, run: Reconciliation) -> None:
-        """Delete the Service of a ring that has been empty for long enough.
+    def release(self, run: Reconciliation) -> None:
+        """Forget that the name of an empty ring's Service is taken."""
+        self._foreign.pop(run.ring, None)
 
-        Keep one that names the ring's key, because the Secret stays, and cannot be read.
-        """
-        run.attempt("empty", lambda: self._delete_later(run.ring, must_stay=run.keeps_service))
-
-    def _delete_later(self, ring: Ring, *, must_stay: bool) -> float | None:
-        self._foreign.pop(ring, None)
-        current = self.cached(ring)
-        if current is None or current["metadata"].get("deletionTimestamp") or must_stay or self.key_revision(ring):
-            self._empty_since.pop(ring, None)
-            return None
-        since = self._empty_since.setdefault(ring, time.monotonic())
-        remaining = since + self.context.settings.ring_linger - time.monotonic()
-        if remaining > 0:
-            return remaining
-        self._write(ring, lambda: self.client.delete(_path(ring), uid=current["metadata"]["uid"]))
-        self._empty_since.pop(ring, None)
-        return None
+    def delete(self, ring: Ring) -> None:
+        if current := self.cached(ring):
+            self._write(ring, lambda: self.client.delete(_path(ring), uid=current["metadata"]["uid"]))
 
     def annotate(self, ring: Ring, desired: Mapping[str, str]) -> tuple[service.Object, service.Object] | None:
         """Set annotations, or remove those that are "". Return the Service before and after, if that has changed it."""
@@ -159,8 +164,8 @@ class ServiceReconciler:
         body = {"apiVersion": "v1", "kind": "Service"} | dict(changed)
         return self._write(ring, lambda: self.client.replace(_path(ring), body, manager=MANAGER)) is not None
 
-    def _create(self, ring: Ring, pods: Iterable[RingPod], revision: str | None) -> float | None:
-        desired = service.desired_service(ring)
+    def _create(self, ring: Ring, pods: Sequence[RingPod], revision: str | None) -> float | None:
+        desired = service.with_origin(service.desired_service(ring), ring, implicit=self._becomes_implicit(ring, pods))
         if revision:
             desired = service.with_annotation(desired, service.KEY_REVISION, revision)
         try:

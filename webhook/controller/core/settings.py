@@ -30,7 +30,8 @@ class CoreSettings:
         "ConfigMap that lists the rings that run without a key. It must exist in the namespace of the Lease.",
     )
     ring_linger: float = setting(
-        300.0, "Seconds after which the Service of an empty ring without a managed key is deleted."
+        300.0,
+        "Seconds after which the Service of an empty ring is deleted, if pods have named it and it has no managed key.",
     )
     resync: float = setting(600.0, "Seconds after which every ring is reconciled, even if nothing has changed.")
     key_check: float = setting(

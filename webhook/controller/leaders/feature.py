@@ -41,7 +41,11 @@ class Leaders(Feature):
             is_shared=partial(is_shared, shared),
         )
         self.steps = Steps(
-            first=[self.records.reconcile, self.labels.reconcile, partial(records.keep_service, services)],
+            first=[
+                self.records.reconcile,
+                self.labels.reconcile,
+                partial(records.keep_service, services, reads_claims=True),
+            ],
             before_peers=[self._restores.isolate],
             after_peers=[self.labels.reconcile_followers],
         )
@@ -75,7 +79,7 @@ class LeadersOff(Feature):
         self.steps = Steps(
             first=[
                 partial(labels.remove_leaders, core.context),
-                partial(records.keep_service, core.reconciler.services),
+                partial(records.keep_service, core.reconciler.services, reads_claims=False),
             ],
             after_peers=[partial(labels.remove_followers, core.reconciler.writer)],
         )

@@ -4,10 +4,11 @@ from collections.abc import Mapping, Sequence
 
 from webhook.common.kube.election import NotLeadingError
 from webhook.common.kube.errors import ApiError
-from webhook.common.names.rings import Ring
+from webhook.common.names.rings import DEFAULT_RING, Ring
 from webhook.controller.core.context import RingContext
 from webhook.controller.core.reconciliation import Reconciliation
 from webhook.controller.core.services import ServiceReconciler
+from webhook.controller.leaders.staleness import read_claim
 from webhook.rings.core import service
 from webhook.rings.core.pods import RingPod
 from webhook.rings.leaders.data.edits import Records
@@ -104,8 +105,17 @@ class RecordReconciler:
         return text == stored or self.services.replace(ring, changed)
 
 
-def keep_service(services: ServiceReconciler, run: Reconciliation) -> None:
-    """Keep the Service of an empty ring if it says which claims have the data of a leader group."""
-    if not run.active:
-        records = from_text(services.annotation(run.ring, service.LEADER_RECORDS))
-        run.keeps_service = any(record.has_claims for record in records.values())
+def keep_service(services: ServiceReconciler, run: Reconciliation, *, reads_claims: bool) -> None:
+    """Keep the Service of an empty ring if it says which claims have the data of a leader group.
+
+    An implicit ring is not kept for claims that were deleted, so that a deleted workload leaves nothing behind.
+    """
+    if run.active:
+        return
+    context, records = services.context, from_text(services.annotation(run.ring, service.LEADER_RECORDS)).values()
+    copies = [copy for record in records for copy in (*record.in_sync, *record.behind) if copy.claim]
+    if reads_claims and run.ring.name != DEFAULT_RING and services.is_implicit(run.ring):
+        claims = (read_claim(context.client, context.log, copy.namespace, copy.claim) for copy in copies)
+        run.keeps_service = any(claim.created is not None for claim in claims)
+    else:
+        run.keeps_service = bool(copies)

@@ -10,12 +10,12 @@ from datetime import datetime
 from webhook.common.kube.client import ApiError, Client
 from webhook.common.kube.paths import path_to
 from webhook.common.kube.scope import collection_paths
-from webhook.common.names.keys import PREFIX
+from webhook.common.names.keys import PREFIX, RESTORE_LABEL
 from webhook.common.names.rings import is_shared, may_join
 from webhook.common.objects.raw import mapping
 from webhook.common.runtime.log import Log
 from webhook.rings.core.pod_parser import ring_pod
-from webhook.rings.core.pods import RESTORE_LABEL, SELECTOR, RingPod, leader_groups
+from webhook.rings.core.pods import SELECTOR, RingPod, leader_groups
 from webhook.rings.leaders.data.restores import Claim
 
 

@@ -15,7 +15,7 @@ from webhook.controller.rounds.client import HttpGossipClient
 from webhook.controller.rounds.loop import RoundLoop
 from webhook.controller.rounds.own_keys import OwnKeys
 from webhook.controller.rounds.workers import RoundWorkers
-from webhook.rings.binds.bound_services import FindService
+from webhook.rings.binds.neighbors import Neighbors
 from webhook.rings.core.pods import RingPod
 from webhook.rings.leaders.cluster import Cluster
 from webhook.rings.rounds.result import RoundResult
@@ -58,11 +58,11 @@ class Rounds(Feature):
         *,
         cluster: Cluster,
         read_records: Callable[[Ring], str],
-        find_service: FindService,
+        neighbors: Neighbors,
         listeners: Sequence[Listener],
     ) -> None:
         """Say what a round reads from the other features, and which of them get its result. Call it before `start`."""
-        self.loop.cluster, self.loop.read_records, self.loop.find_service = cluster, read_records, find_service
+        self.loop.cluster, self.loop.read_records, self.loop.neighbors = cluster, read_records, neighbors
         self._listeners = listeners
 
     def request(self, *rings: Ring) -> None:

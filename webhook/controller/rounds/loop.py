@@ -14,7 +14,7 @@ from functools import partial
 from webhook.common.names.rings import Ring
 from webhook.common.runtime.log import Log, format_stack
 from webhook.controller.rounds.workers import RoundWorkers
-from webhook.rings.binds.bound_services import FindService
+from webhook.rings.binds.neighbors import Neighbors
 from webhook.rings.core.pods import RingPod
 from webhook.rings.leaders.cluster import Cluster
 from webhook.rings.leaders.timings import HANDOVER_DELAY
@@ -28,7 +28,8 @@ _QUICK_SWEEP_SECONDS = 5.0
 """A ring with leaders is probed more often, to notice an election that the members hold by themselves. So is a
 ring whose binds are repeated, to notice a restart."""
 _MAX_RINGS_PER_SECOND = 10
-"""With many rings, a sweep takes longer, so that the cost of quiet rings has an upper limit."""
+"""With many rings, a sweep takes longer, so that the cost of quiet rings has an upper limit. Rings with leaders have
+this rate to themselves, so that the number of other workloads does not delay a failover."""
 
 _DEBOUNCE_SECONDS, _DEBOUNCE_MEMBERS_PER_SECOND = 0.05, 500
 """Containers that start or end together are handled in one round. Large rings, whose rounds cost more, wait longer."""
@@ -58,7 +59,7 @@ class RoundLoop:
     read_records: Callable[[Ring], str] = lambda _: ""
     can_probe: Callable[[Ring, Sequence[RingPod]], bool] = lambda _ring, _pods: True
     has_read: Callable[[Ring], bool] = lambda _: True
-    find_service: FindService = lambda _namespace, _name: None
+    neighbors: Neighbors = field(default_factory=Neighbors)
     lease_is_vacant: Callable[[], bool] = lambda: False
     handover_delay: float = HANDOVER_DELAY
     new_workers: Callable[..., RoundWorkers] = RoundWorkers
@@ -68,12 +69,14 @@ class RoundLoop:
         self._queue, self._connections = self.workers.queue, self.workers.connections
         self._runners: dict[Ring, RoundRunner] = {}
         self._sizes: dict[Ring, int] = {}
+        self._with_leaders: set[Ring] = set()
         self._quiet: set[Ring] = set()  # Nothing has happened to these since a round found nothing to do.
         self._outdated: set[Ring] = set()  # The Lease has moved since the last round of these.
 
     def forget_leaders(self) -> None:
         """Make each ring start again from its stored records, because this controller has got or lost the Lease."""
         self._outdated = set(self._runners.copy())
+        self.neighbors.clear()
 
     def enqueue(self, ring: Ring) -> None:
         """Run a round soon, because something has happened to a ring."""
@@ -107,7 +110,7 @@ class RoundLoop:
         if not self.can_probe(ring, pods):
             return
         has_leaders = any(pod.has_leader_topology for pod in pods)
-        guards_binds = standby and any(pod.service_binds for pod in pods)
+        guards_binds = standby and bool(any(pod.service_binds for pod in pods) or self.neighbors.consumers(pods))
         repeats_binds, requeue_after = guards_binds and self.lease_is_vacant(), None
         if not repeats_binds and (runner := self._runners.get(ring)):
             runner.stop_repeating_binds()
@@ -121,13 +124,17 @@ class RoundLoop:
             self._sizes.pop(ring, None)
             self._runners.pop(ring, None)
             self._quiet.discard(ring)
+            self._with_leaders.discard(ring)
+            self.neighbors.withdraw(ring)
         elif requeue_after is not None:
             self._quiet.discard(ring)
             self._queue.add_after(ring, max(requeue_after, self._debounce(ring)))
         else:
             # A standby sweeps too, because a Lease that is renewed late comes back without a callback.
             seconds = _QUICK_SWEEP_SECONDS if has_leaders or guards_binds else _SWEEP_SECONDS
-            self._queue.add_after(ring, max(seconds, len(self._sizes) / _MAX_RINGS_PER_SECOND))
+            (self._with_leaders.add if has_leaders else self._with_leaders.discard)(ring)
+            rings = len(self._with_leaders if has_leaders else self._sizes)
+            self._queue.add_after(ring, max(seconds, rings / _MAX_RINGS_PER_SECOND))
 
     def _run_round(self, ring: Ring, pods: Sequence[RingPod], *, standby: bool, repeats_binds: bool) -> float | None:
         runner, now = self._runners.get(ring), time.time()
@@ -135,7 +142,7 @@ class RoundLoop:
         if runner is None or now < runner.last_round_at:
             cluster = replace(self.cluster, log=partial(self.log, ring=str(ring)))
             runner = RoundRunner(
-                self.client, self.workers.map_in_parallel, self.allowed, cluster, self.handover_delay, self.find_service
+                self.client, self.workers.map_in_parallel, self.allowed, cluster, self.handover_delay, self.neighbors
             )
             self._runners[ring] = runner
         if ring in self._outdated:

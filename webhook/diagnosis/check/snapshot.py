@@ -11,6 +11,7 @@ from webhook.admission.policy.reader import PolicyError
 from webhook.common.kube.client import Client
 from webhook.common.kube.errors import none_on_status
 from webhook.common.names.installation import DEFAULT_NAMESPACE
+from webhook.common.objects import implicit_rings, keyless
 from webhook.common.objects.raw import mapping
 from webhook.common.runtime.build import is_same_build
 from webhook.diagnosis.access import InstalledRole, Permission
@@ -119,12 +120,15 @@ class ClusterSnapshot:
 
     @cached_property
     def context(self) -> InstallationContext:
-        """The webhook's settings, its policy, and the rings that have no key. Raises PolicyError."""
-        keyless = (
-            installed.keyless_rings(self.client, self.namespace, self.admission) if self.admission else frozenset()
-        )
+        """The webhook's settings, its policy, and its lists of rings. Raises PolicyError."""
+        lists = installed.ring_lists(self.client, self.namespace, self.admission) if self.admission else {}
         policy = None if self.policy is None else Policy.from_bytes(self.policy, "the policy")
-        return replace(self.context_without_policy, policy=policy, keyless_rings=keyless)
+        return replace(
+            self.context_without_policy,
+            policy=policy,
+            keyless_rings=keyless.read(lists) or frozenset(),
+            implicit_rings=implicit_rings.read(lists),
+        )
 
     @cached_property
     def injects_like_webhook(self) -> bool | None:

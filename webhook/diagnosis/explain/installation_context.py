@@ -1,9 +1,10 @@
 """Build the `InjectionContext` of a pod outside the webhook, from an installation's settings and policy."""
 
-from dataclasses import dataclass, replace
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
 
 from webhook.admission.policy.policy import Policy
-from webhook.inject.annotations.context import EngineSettings, InjectionContext
+from webhook.inject.annotations.context import ONLY_DEFAULT_RING, EngineSettings, InjectionContext
 from webhook.inject.namespaces import Namespace
 from webhook.inject.patch import Pod
 
@@ -20,6 +21,14 @@ class InstallationContext:
     keyless_rings: frozenset[str] = frozenset()
     """The rings that run without a key, each as "name.namespace"."""
 
+    implicit_rings: Mapping[str, frozenset[str] | None] = field(default_factory=dict)
+    """The value of `InjectionContext.implicit_rings` for each namespace that has any."""
+
+    def with_rings(self, namespace: str, names: frozenset[str] | None) -> InstallationContext:
+        """Return the context with more implicit rings in a namespace. None means that they are unknown."""
+        known = None if names is None else names | (self.implicit_rings.get(namespace) or frozenset())
+        return replace(self, implicit_rings={**self.implicit_rings, namespace: known})
+
     def injection_context(
         self, name: str, namespace: Namespace | None, pod: Pod, claims: frozenset[str] = frozenset()
     ) -> InjectionContext:
@@ -32,6 +41,7 @@ class InstallationContext:
             namespace_labels=namespace.labels if namespace else None,
             settings=self.settings,
             keyless_rings=self.keyless_rings,
+            implicit_rings=ONLY_DEFAULT_RING if self.ignores_namespaces else self.implicit_rings.get(name, frozenset()),
             mesh_settings=namespace.mesh_settings if namespace else {},
         )
         if self.policy is not None:

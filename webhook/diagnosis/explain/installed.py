@@ -12,7 +12,6 @@ from webhook.common.kube.client import Client
 from webhook.common.kube.errors import none_on_status
 from webhook.common.kube.paths import path_to
 from webhook.common.names.rings import shared_rings
-from webhook.common.objects import keyless
 from webhook.common.objects.raw import mapping, sequence
 from webhook.common.runtime.settings import environment_variable, flag
 from webhook.diagnosis.explain.entries import LABEL, WebhookEntry, webhook_entries
@@ -124,10 +123,10 @@ def policy_text(client: Client, namespace: str, deployment: Mapping[str, Any]) -
     return str(data[key]).encode() if key in data else None
 
 
-def keyless_rings(client: Client, namespace: str, deployment: Mapping[str, Any]) -> frozenset[str]:
-    """Return the rings that run without a key, as the webhook knows them. Raises ApiError."""
+def ring_lists(client: Client, namespace: str, deployment: Mapping[str, Any]) -> Object:
+    """Return the ConfigMap in which the controller lists rings for the webhook, or {}. Raises ApiError."""
     name = read_setting(deployment, "keyless_rings")
-    return (name and keyless.read(_read_config_map(client, namespace, name))) or frozenset()
+    return _read_config_map(client, namespace, name) if name else {}
 
 
 def _read_config_map(client: Client, namespace: str, name: str) -> Object:

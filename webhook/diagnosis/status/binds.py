@@ -29,6 +29,7 @@ def check_binds(facts: RingFacts) -> Iterator[Finding]:
     for finding in bind_findings(facts.ring, facts.service_state):
         if not current.isdisjoint(finding.pods):
             yield finding
+    yield from _groups_elsewhere(facts)
     for bind, pods in _consumers(facts.surviving_pods).items():
         if (found := facts.cluster.evidence.bound_services.get((bind.namespace, bind.service))) is None:
             continue
@@ -45,6 +46,20 @@ def check_binds(facts: RingFacts) -> Iterator[Finding]:
         elif found.service and found.is_empty and not _selects_any(found.service, facts.cluster.pods):
             message = f"{facts.names(pods)}: the Service {name} of the bind {bind.name} has no ready endpoint"
             yield Finding(RingCode.BOUND_SERVICE_EMPTY, message, tuple(map(full_name, pods)))
+
+
+def _groups_elsewhere(facts: RingFacts) -> Iterator[Finding]:
+    """Report the consumers that wait for a group of another ring. A Ready one may have a relaxed bind."""
+    safeguards, in_ring = facts.cluster.evidence.safeguards, {pod.service_group for pod in facts.active_pods}
+    waiting = defaultdict(list)
+    for pod in (pod for pod in facts.surviving_pods if pod.uid in safeguards and not pod.ready and not facts.partial):
+        for group in safeguards[pod.uid].bound_groups - in_ring:
+            waiting[pod.namespace, group].append(pod)
+    for (namespace, group), pods in sorted(waiting.items()):
+        if rings := facts.cluster.rings_of_groups.get((namespace, group)):
+            where = f"the ring {join_names(sorted(rings))}, and not in {facts.ring.name}"
+            message = f"{facts.names(pods)}: the bound group {group} runs in {where}"
+            yield Finding(RingCode.BOUND_GROUP_ELSEWHERE, message, tuple(map(full_name, pods)))
 
 
 def check_bound_groups(facts: RingFacts) -> Iterator[Finding]:

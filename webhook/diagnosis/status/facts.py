@@ -70,6 +70,14 @@ class ClusterFacts:
         return frozenset(workload for workload, count in counts.items() if count > 1)
 
     @cached_property
+    def rings_of_groups(self) -> Mapping[tuple[str, str], set[str]]:
+        """The rings in which each service group has pods, by namespace and group."""
+        rings = defaultdict(set)
+        for pod in (pod for pod in self.pods if pod.injected and pod.ring and not pod.terminating_or_finished):
+            rings[pod.namespace, pod.service_group].add(pod.ring_label)
+        return rings
+
+    @cached_property
     def fragile_pods(self) -> frozenset[str]:
         """The full names of the pods that have served, and whose data is lost with them."""
         known = ((pod, self.evidence.safeguards.get(pod.uid)) for pod in self.pods if pod.has_been_ready)

@@ -119,9 +119,10 @@ def exposures(
     scope: Scope,
 ) -> dict[str, Exposure]:
     """Return what each quoted pod may print. The result and `pods` are keyed by the full names of pods."""
-    rings = defaultdict(list)
+    rings, namespaces = defaultdict(list), defaultdict(list)
     for pod, guards in pods.values():
         rings[pod.ring].append((pod, guards))
+        namespaces[pod.namespace].append((pod, guards))
     found = {}
     for quoted in {excerpt.pod for finding in findings for _, excerpt in _outputs(finding)}:
         pod, guards = pods[quoted]
@@ -135,7 +136,8 @@ def exposures(
         for bind in pod.service_binds:
             if target := targets.get((bind.namespace, bind.service)):
                 service = target.service
-                providers = [m for m in members if service and service.may_lead_to(m[0].namespace, m[0].selectable)]
+                nearby = namespaces[pod.namespace] if bind.namespace == pod.namespace else members
+                providers = [m for m in nearby if service and service.may_lead_to(m[0].namespace, m[0].selectable)]
                 uses += _configuration_of(providers)
                 is_unread = is_partial and bind.namespace != scope.namespace
                 if not providers and (is_unread or not service or (target.is_empty and not target.has_unready_pods)):

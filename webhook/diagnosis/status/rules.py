@@ -17,6 +17,8 @@ from dataclasses import replace
 from webhook.common.findings.model import Finding, Trait
 from webhook.common.findings.pod_causes import Cause
 from webhook.common.findings.ring_codes import RingCode
+from webhook.common.names.rings import DEFAULT_RING
+from webhook.common.objects import implicit_rings
 from webhook.common.text import join_clauses, join_names
 from webhook.diagnosis.status.applied import check_applied
 from webhook.diagnosis.status.binds import check_binds, check_bound_groups
@@ -295,9 +297,16 @@ def _check_coverage(facts: RingFacts) -> Iterator[Finding]:
     """Report that the ring's pods were not all read, or that there are none."""
     if facts.partial:
         yield _finding(RingCode.PARTIAL_VIEW, "members in other namespaces are not shown")
-    if not facts.pods:
+    is_removed_later = facts.ring.name != DEFAULT_RING and implicit_rings.is_implicit(facts.ring, facts.service or {})
+    if not facts.pods and not is_removed_later:
         pod = "pod of this namespace" if facts.cluster.scope.namespace else "pod"
         yield _finding(RingCode.RING_EMPTY, f"no {pod} is in this ring")
+
+
+def _check_default_ring(facts: RingFacts) -> Iterator[Finding]:
+    groups = sorted({pod.service_group for pod in facts.active_pods})
+    if facts.ring.name == DEFAULT_RING and len(groups) > 1 and any(pod.has_implicit_ring for pod in facts.active_pods):
+        yield _finding(RingCode.DEFAULT_RING_SHARED, f"{join_names(groups)} share the ring {DEFAULT_RING}")
 
 
 def _check_drains(facts: RingFacts) -> Iterator[Finding]:
@@ -328,6 +337,7 @@ _RULES: tuple[Callable[[RingFacts], Iterator[Finding]], ...] = (
     _check_drains,
     check_bound_groups,
     _check_gateways,
+    _check_default_ring,
     _check_configuration,
     check_applied,
     _check_coverage,

@@ -160,7 +160,7 @@ class ComplianceChecker:
                 self._report(demand, _HIDDEN_SETTINGS)
             if self.config_file_field:
                 self._check_config_file(demand)
-            for violation in demand.violations(self.values):
+            for violation in demand.violations(self.values, self.options.ring):
                 self._report(demand, violation)
             for name in self.env_from_variables:
                 if name in demand.allow or name in demand.deny:

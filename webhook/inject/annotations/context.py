@@ -5,6 +5,7 @@ from dataclasses import dataclass, field, replace
 
 from webhook import __version__
 from webhook.common.findings.links import DOCS_URL
+from webhook.common.names.rings import DEFAULT_RING
 from webhook.inject.annotations.demands import Action, Demand
 
 POD, ARGS, ENV, BUILT_IN = "pod", "args", "env", "built-in"
@@ -12,6 +13,10 @@ POD, ARGS, ENV, BUILT_IN = "pod", "args", "env", "built-in"
 
 They are the pod's annotations, the container's args, its env, and the built-in defaults.
 """
+
+
+ONLY_DEFAULT_RING = frozenset({DEFAULT_RING})
+"""The implicit rings of a namespace from 0.12.0. No pod is refused there because it names no ring."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -129,6 +134,12 @@ class InjectionContext:
 
     applied_groups: frozenset[str] = frozenset()
     """The entries of `common/objects/applied_groups.py`. The new pods of these groups wait for their ring."""
+
+    implicit_rings: frozenset[str] | None = frozenset()
+    """The names of the namespace's rings that pods are in without naming them, or None if they are unknown.
+
+    Only `default` has to be among them, and the others only together with it (`implicit_ring.py`).
+    """
 
     pod_exists: bool = False
     """Whether the pod was created earlier. What Kubernetes lets others change in it since then is left alone."""

@@ -6,6 +6,7 @@ from enum import Enum
 from typing import Any
 
 from webhook.common.findings.pod_warnings import PodWarning
+from webhook.common.names.rings import DEFAULT_RING
 from webhook.common.text import quote_value
 from webhook.inject.annotations.declaration import Option
 from webhook.inject.annotations.globs import Glob
@@ -108,8 +109,12 @@ class Demand:
     def source(self) -> str:
         return rule_source(self.rule)
 
-    def violations(self, settings: Mapping[str, Any]) -> Iterator[Violation]:
-        """Yield the violations of an injected pod. `settings` has its parsed values, by option name."""
+    def violations(self, settings: Mapping[str, Any], ring: str = DEFAULT_RING) -> Iterator[Violation]:
+        """Yield the violations of an injected pod.
+
+        `settings` has its parsed values, by option name. `ring` takes effect if they name none.
+        """
+        effective = {"ring": ring, **settings}
         if self.refuse:
             yield Violation("", self.refuse, "")
         if self.opt_in is False:
@@ -124,11 +129,11 @@ class Demand:
                 what = "it may be empty or missing when the container starts"
                 yield Violation(name, what, f"set {option.key} instead ({allowed})")
         for name, values in self.allow.items():
-            for value in _effective_values(name, settings):
+            for value in _effective_values(name, effective):
                 if value in _UNKNOWN_VALUES or not values.contains(value):
                     yield _outside_allowed(name, value, values)
         for name, values in self.deny.items():
-            for value in _effective_values(name, settings):
+            for value in _effective_values(name, effective):
                 if value in _UNKNOWN_VALUES or values.contains(value):
                     yield _denied(name, value, values)
         for name, value in self.forced.items():

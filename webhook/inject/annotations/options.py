@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, fields, replace
 from typing import Any
 
-from webhook.common.names.rings import RING
+from webhook.common.names.rings import DEFAULT_RING, RING
 from webhook.inject.annotations import kinds
 from webhook.inject.annotations.container import OWN_KEY_FLAGS, OWN_KEY_VARIABLES
 from webhook.inject.annotations.declaration import (
@@ -296,11 +296,14 @@ class Options:
     )
     ring: str = option(
         RING,
-        "The ring that the pod joins. For a shared ring in another namespace: name.namespace.",
+        (
+            "The ring that the pod joins, whose members all trust each other. For a ring in another namespace: "
+            "name.namespace. Without it, each service group has a ring of its own, such as `redis`."
+        ),
         becomes="label habitat.sh/ring, env HABITAT_RING",
         example="payments",
         since="0.1",
-        default="default",
+        default=DEFAULT_RING,
         heading="Ring",
     )
     ring_key: str = option(

@@ -9,7 +9,7 @@ from typing import Any
 
 from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.keys import PREFIX, set_by_user
-from webhook.common.names.rings import Ring, is_shared, may_join, rings_shared_with
+from webhook.common.names.rings import DEFAULT_RING, Ring, is_shared, may_join, rings_shared_with
 from webhook.common.text import quote_value
 from webhook.inject.annotations.compliance import ComplianceChecker, StatedValues
 from webhook.inject.annotations.consistency import check_consistency
@@ -17,6 +17,7 @@ from webhook.inject.annotations.container import DISCOVERY_BY_FLAG, ContainerSet
 from webhook.inject.annotations.context import ARGS, BUILT_IN, POD, InjectionContext
 from webhook.inject.annotations.demands import MAYBE_MISSING, NOT_IN_POD
 from webhook.inject.annotations.flags import PEERS_FILE, UNPROBED_FLAGS
+from webhook.inject.annotations.implicit_ring import implicit_ring
 from webhook.inject.annotations.kinds import SERVICE
 from webhook.inject.annotations.layers import apply_layer
 from webhook.inject.annotations.options import BY_NAME, Options
@@ -68,7 +69,7 @@ class _Resolver:
         self._resolve_discovery()
         if self.values.get("discovery") == "services" and "discovery" not in forced:
             self._keep_members_in_ring()
-        self._resolve_ring()
+        self._resolve_ring(service)
         self._avoid_forbidden_defaults()
         values = self.values if self._keeps_ring_key() else self.values | {"ring_key": "none"}
         options = Options.from_values(values)
@@ -132,6 +133,8 @@ class _Resolver:
         values = values | {field: NOT_IN_POD if field in values else MAYBE_MISSING for field in possible_flags}
         if service is not None:
             values["service"] = service
+        if "ring" not in self.sources:  # An implicit ring meets no requirement to set one.
+            values.pop("ring", None)
         values |= dict.fromkeys(unknown_values, NOT_IN_POD)
         sources = self.sources | unknown_values | possible_flags
         if self.container.command.has_added_wrapper:  # A tenant can forge the record that makes a command look added.
@@ -263,18 +266,25 @@ class _Resolver:
         """Return whether the pod joins a ring that runs without a key, unless the policy requires a key."""
         if not self.context.keyless_rings:
             return False
-        ring = Ring.from_label(self.values.get("ring", BY_NAME["ring"].default), self.context.namespace)
+        ring = Ring.from_label(self.values.get("ring", DEFAULT_RING), self.context.namespace)
         if str(ring) not in self.context.keyless_rings or self.context.rules.forbids("ring-key", "none"):
             return False
         self.collector.warn(PodWarning.RING_RUNS_WITHOUT_KEY, ring=ring.name)
         return True
 
-    def _resolve_ring(self) -> None:
-        """Allow rings in other namespaces only if they are shared.
+    def _resolve_ring(self, service: str | None) -> None:
+        """Choose a ring unless one is named, and allow rings in other namespaces only if they are shared.
 
         Rings in the pod's own namespace get their short name.
         """
         name: str = self.values.get("ring", "")
+        is_in_ring = self.values.get("discovery", "managed") in RING_DISCOVERY
+        if not name and service and is_in_ring and not self.collector.has_problem(PREFIX + "ring"):
+            chosen = implicit_ring(
+                service, Options.from_values(self.values), self.context, self.container, self.collector
+            )
+            if chosen != DEFAULT_RING:  # The digest of a pod in that ring stays as it was.
+                self.values["ring"] = chosen
         if "." not in name:
             return
         namespace, shared = self.context.namespace, self.context.settings.shared_rings

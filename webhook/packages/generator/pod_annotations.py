@@ -9,8 +9,10 @@ from webhook.common.commands import command
 from webhook.common.manifests.scalars import render_scalar
 from webhook.common.manifests.write import entry_lines
 from webhook.common.names.keys import PRIVATE_FILES, RECOMMENDED
+from webhook.common.names.rings import own_ring_of
 from webhook.common.objects.image_reference import ImageReference, release_number
 from webhook.common.text import PROGRAM, escape_controls, truncate
+from webhook.inject.annotations.binds import ServiceBind
 from webhook.packages.generator.maintenance import (
     FENCED_AFTER,
     RESTART_DELAY,
@@ -25,7 +27,7 @@ from webhook.packages.images.naming import default_repository
 MAX_COMMENT_WIDTH = 110
 _MAX_DEFAULT_CONFIG_LINES = 20
 _LEADER_SHUTDOWN_SECONDS = 60
-_GROUP_BIND_COMMENT = "# NAME:SERVICE.GROUP binds to each member of a service group instead, such as redis.default."
+_GROUP_BIND_COMMENT = "# NAME:SERVICE.GROUP binds to each member of a service group instead, in the same ring."
 
 
 def annotation_lines(description: Description, workload: WorkloadOptions) -> Iterator[str]:
@@ -100,6 +102,9 @@ def _binds(description: Description, workload: WorkloadOptions) -> Iterator[str]
     """
     if workload.binds:
         yield f"habitat.sh/bind: {render_scalar(', '.join(workload.binds))}"
+        if groups := [bind.partition(":")[2] for bind in workload.binds if not ServiceBind.parse(bind)]:
+            yield "# A bind to a group needs its ring, whose members can read and change each other's configuration:"
+            yield _fit_comment(f"# habitat.sh/ring: {own_ring_of(groups[0])}")
     elif description.binds is None:
         yield "# Builder does not show which binds this package has. If its plan has pkg_binds, fill them in:"
         yield "# habitat.sh/bind: NAME:service/SERVICE"

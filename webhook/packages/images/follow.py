@@ -9,7 +9,7 @@ from webhook.common.objects.image_reference import ImageReference, major_version
 from webhook.common.objects.raw import annotations_of, controller_of, mapping, sequence
 from webhook.common.objects.volumes import data_folder, is_persistent, mount_containing
 from webhook.common.text import quote_value
-from webhook.inject.annotations.context import EngineSettings, InjectionContext
+from webhook.inject.annotations.context import ONLY_DEFAULT_RING, EngineSettings, InjectionContext
 from webhook.inject.annotations.kinds import IDENT
 from webhook.inject.annotations.options import FOLLOW, FOLLOW_WINDOW
 from webhook.inject.annotations.shape import type_problems
@@ -122,7 +122,10 @@ def _dry_run_injection(workload: KubeObject, template: Any) -> Outcome:
         raise CannotFollowError(f"{problems[0]} ({advice})")
     settings = EngineSettings(shared_rings=None)
     context = InjectionContext(
-        workload.namespace or InjectionContext().namespace, claim_templates=workload.claim_templates, settings=settings
+        workload.namespace or InjectionContext().namespace,
+        claim_templates=workload.claim_templates,
+        settings=settings,
+        implicit_rings=ONLY_DEFAULT_RING,
     )
     outcome = inject(template, context)
     if outcome.problems:

@@ -8,7 +8,8 @@ keeps the views current, and `changes` decides which services it checks again.
 - `first` replaces the member that a bind has as `first`, because a Supervisor keeps a dead one there. `serving` keeps
   it away from a preview.
 - `service_binds` describes a Kubernetes Service as a group with one member. `backends` finds what its pods export, and
-  `offers` chooses among that. `repeater` restores such a bind while no controller is active.
+  `offers` chooses among that. `neighbors` brings the exports of pods in other rings of the namespace. `repeater`
+  restores such a bind while no controller is active.
 
 Design decisions:
 
@@ -19,7 +20,7 @@ Design decisions:
   the group's leader, because no response of a Supervisor shows whether its templates read `leader`.
 - Users supply exports in the consumer's own configuration, which the controller reads from that consumer's gateway. So
   it needs no permission for Secrets, and a pod only gets back what the kubelet has given it.
-- Rumors pass only between pods with the same ring key, as they do by gossip.
+- Rumors pass only between pods with the same ring key, as they do by gossip. Another ring gets only exports.
 - A pod with discovery services gets only its binds to Services. Its own rumor is never copied, so its exports reach
   only the pods that bind to its Service. One of those that has peers gossips them, like all that it knows.
 """

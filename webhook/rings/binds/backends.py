@@ -2,23 +2,30 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
 import orjson
 
 from webhook.rings.binds.bound_services import BoundService
 from webhook.rings.binds.views import Views
 from webhook.rings.core.pods import RingPod
-from webhook.rings.observation.supervisors import LiveSupervisor, oldest_first
+from webhook.rings.observation.supervisors import LiveSupervisor
 
 Exports = Mapping[str, Any]
 
 PORT = "port"
 
 
+class Exporter(NamedTuple):
+    """A pod, and the JSON of what its Supervisor exports."""
+
+    pod: RingPod
+    exports: bytes
+
+
 @dataclass(frozen=True, slots=True)
 class Backend:
-    """A Service, and the different exports of its pods in the consumer's ring, those of the newest pod first."""
+    """A Service, and the different exports of its pods that a consumer may get, those of the newest pod first."""
 
     service: BoundService | None
     ready: Sequence[Exports] = ()
@@ -26,15 +33,14 @@ class Backend:
     others: Sequence[Exports] = ()
     """The exports of the pods that are not Ready, or do not have the role that the Service selects."""
     is_starting: bool = False
-    """Whether it has pods in the ring, but none of them has announced its exports so far."""
+    """Whether it has such pods, but none of them has announced its exports so far."""
 
 
 def find_backend(
     service: BoundService | None,
     port: str,
     pods: Iterable[RingPod],
-    supervisors: Iterable[LiveSupervisor],
-    views: Views,
+    exporters: Iterable[Exporter],
 ) -> Backend:
     """Return what is behind one port of a Service, or behind all of them if `port` is "".
 
@@ -47,17 +53,24 @@ def find_backend(
     }
     ready: dict[bytes, RingPod] = {}
     others: dict[bytes, RingPod] = {}
-    for supervisor in sorted((s for s in supervisors if s.pod.uid in behind), key=oldest_first, reverse=True):
-        pod = supervisor.pod
-        if rumor := views.announcement(supervisor):
-            gets_traffic = pod.ready and service.selects(pod.namespace, pod.selectable)
-            (ready if gets_traffic else others).setdefault(rumor.exports or b"{}", pod)
+    for pod, exports in sorted((each for each in exporters if each.pod.uid in behind), key=_start, reverse=True):
+        gets_traffic = pod.ready and service.selects(pod.namespace, pod.selectable)
+        (ready if gets_traffic else others).setdefault(exports, pod)
     return Backend(
         service,
         [_with_service_ports(exports, service, port, pod) for exports, pod in ready.items()],
         [_with_service_ports(exports, service, port, pod) for exports, pod in others.items()],
         is_starting=bool(behind) and not ready and not others,
     )
+
+
+def exporters_of(supervisors: Iterable[LiveSupervisor], views: Views) -> list[Exporter]:
+    """Return the Supervisors that have announced their service."""
+    return [Exporter(s.pod, rumor.exports or b"{}") for s in supervisors if (rumor := views.announcement(s))]
+
+
+def _start(exporter: Exporter) -> tuple[float, str]:
+    return exporter.pod.running_since or 0.0, exporter.pod.uid
 
 
 def _may_announce(pod: RingPod) -> bool:

@@ -1,14 +1,17 @@
 """Plan the deliveries of one ring in each round."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cache
+from itertools import chain
 
-from webhook.rings.binds.backends import Backend, find_backend
-from webhook.rings.binds.bound_services import FindService
+from webhook.common.names.rings import Ring
+from webhook.inject.annotations.binds import ServiceBind
+from webhook.rings.binds.backends import Backend, exporters_of, find_backend
 from webhook.rings.binds.first import GRACE_SECONDS, BoundGroup
 from webhook.rings.binds.forwarding import is_old, plan_copies
+from webhook.rings.binds.neighbors import Neighbors
 from webhook.rings.binds.offers import Offer
 from webhook.rings.binds.poller import Poller
 from webhook.rings.binds.problems import BindCause, BindProblem
@@ -27,14 +30,17 @@ _MAX_WATCHED_PODS = 16
 class Deliverer:
     """Knows what the Supervisors of one ring need. A young ring without binds costs no request."""
 
-    def __init__(self, registry: SupervisorRegistry, find_service: FindService) -> None:
-        self._registry, self._find_service = registry, find_service
-        self.poller = Poller(registry, find_service)
+    def __init__(self, registry: SupervisorRegistry, neighbors: Neighbors) -> None:
+        self._registry, self._neighbors, self._find_service = registry, neighbors, neighbors.find_service
+        self._ring: Ring | None = None
+        self.poller = Poller(registry, neighbors.find_service)
         self.forget()
 
     def forget(self) -> None:
         """Forget what the Supervisors have, because another controller may have sent them more."""
         self.poller.forget()
+        if self._ring:
+            self._neighbors.withdraw(self._ring)
         self._first_pods: dict[str, RingPod] = {}
         self.problems: dict[str, list[BindProblem]] = {}
         """The problems that the last round has found, by pod uid."""
@@ -50,9 +56,13 @@ class Deliverer:
         ring_is_old = is_old(self.poller.age.members, len(members_of(observed.supervisors)))
         supervisors = [s for s in observed.supervisors if s.service]
         self._first_pods, self.problems = {}, {}
-        if ring_is_old or any(s.service and s.service.binds for s in supervisors):
-            supervisors = self.poller.refresh(supervisors, now, ring_is_old=ring_is_old, hurried=hurried)
+        self._ring = observed.pods[0].ring if observed.pods else self._ring
+        wanted = self._neighbors.consumers(observed.pods)
+        if ring_is_old or wanted or any(s.service and s.service.binds for s in supervisors):
+            supervisors = self.poller.refresh(supervisors, wanted, now, ring_is_old=ring_is_old, hurried=hurried)
+            self._publish(supervisors, wanted)
             return self._plan_by_key(observed.pods, supervisors, now, ring_is_old=ring_is_old)
+        self._publish((), {})
         self.forget()
         reporting = [s for s in supervisors if s.reported]
         if len(reporting) < 2:
@@ -65,6 +75,11 @@ class Deliverer:
     def record_sent(self, repairs: Iterable[Message], now: float) -> None:
         for repair in repairs:
             self.poller.views.record_sent(repair.recipient, repair.rumors, now)
+
+    def _publish(self, supervisors: Iterable[LiveSupervisor], wanted: Mapping[str, Iterable[Ring]]) -> None:
+        if self._ring:
+            exporters = exporters_of((s for s in supervisors if s.pod.uid in wanted), self.poller.views)
+            self._neighbors.publish(self._ring, exporters, chain.from_iterable(wanted.values()))
 
     def _plan_by_key(
         self, pods: Sequence[RingPod], supervisors: Iterable[LiveSupervisor], now: float, *, ring_is_old: bool
@@ -85,11 +100,16 @@ class Deliverer:
         providers = providers_by_group(ring_members, self.poller.views)
         without_peers = {pod.service_group for pod in pods if pod.live and not pod.gossips}
 
+        consumers = {s.pod.namespace: s.pod for s in supervisors}  # Pods with the same key differ only in this.
+
         @cache
-        def backend(namespace: str, name: str, port: str) -> Backend:
-            key = ring_key(self._registry.client, supervisors[0].pod)
+        def backend(consumer_namespace: str, target: ServiceBind) -> Backend:
+            consumer, service = consumers[consumer_namespace], self._find_service(target.namespace, target.service)
+            key = ring_key(self._registry.client, consumer)
             with_key = (pod for pod in pods if ring_key(self._registry.client, pod) == key)
-            return find_backend(self._find_service(namespace, name), port, with_key, supervisors, self.poller.views)
+            elsewhere = self._neighbors.providers(consumer, service) if service else []
+            exporters = exporters_of(supervisors, self.poller.views) + self._neighbors.exporters(elsewhere)
+            return find_backend(service, target.port, chain(with_key, elsewhere), exporters)
 
         @cache
         def bound_group(name: str) -> BoundGroup:
@@ -105,7 +125,7 @@ class Deliverer:
             targets = {bind.group(consumer.pod.uid): bind for bind in consumer.pod.service_binds}
             for bind in consumer.service.binds:
                 if target := targets.get(bind.group):
-                    found = backend(target.namespace, target.service, target.port)
+                    found = backend(consumer.pod.namespace, target)
                     offer = Offer(consumer.pod, target, bind, consumer.service.supplied, found)
                     repair, problems = plan_service_bind(consumer, view, bind, offer), offer.problems
                     repair = repair and _when_it_may_list_itself(repair, view, is_alone=len(ring_members) == 1)

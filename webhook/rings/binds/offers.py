@@ -70,7 +70,7 @@ class Offer:
         if self._ready:
             best = self._best(self._ready)
             return {**best, **{name: before[name] for name in self._lacking(best) if name in before}}
-        # No pod is Ready for a moment, as in a switchover, or the Service selects none of the ring.
+        # No pod is Ready for a moment, as in a switchover, or the Service selects none with exports.
         has_same_port = str(self._of_service.get(PORT)) == str(before.get(PORT))
         return {**before, **({} if has_same_port else self._of_service), **self._supplied}
 

@@ -1,7 +1,7 @@
 """Poll the Supervisors of one ring for the rumors and services that deliveries depend on."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Container, Iterable, Sequence
 from dataclasses import replace
 
 from webhook.rings.binds.bound_services import FindService
@@ -44,16 +44,25 @@ class Poller:
         self._ages = {member_id: age for member_id, age in ages.items() if age and age.members}
 
     def refresh(
-        self, supervisors: Sequence[LiveSupervisor], now: float, *, ring_is_old: bool, hurried: bool
+        self,
+        supervisors: Sequence[LiveSupervisor],
+        wanted: Container[str],
+        now: float,
+        *,
+        ring_is_old: bool,
+        hurried: bool,
     ) -> list[LiveSupervisor]:
-        """Check the services and read the reports that are due, and return the Supervisors that still answer."""
-        groups = self._groups_in_binds(supervisors)
+        """Check the services and read the reports that are due, and return the Supervisors that still answer.
+
+        `wanted` has the uids of the pods whose exports other rings need.
+        """
+        groups = self._groups_in_binds(supervisors, wanted)
         self._changes.update(groups, now)
         if not hurried and (due := self._changes.take_due(now)):
             self._registry.verify(due, now)
             services = {s.member_id: s.service for s in self._registry.supervisors}
             supervisors = [replace(s, service=services[s.member_id]) for s in supervisors if s.member_id in services]
-            groups = self._groups_in_binds(supervisors)
+            groups = self._groups_in_binds(supervisors, wanted)
             self._changes.update(groups, now)
         self.views.update(supervisors, now)
         needed = supervisors if ring_is_old else [s for group in groups for s in group]
@@ -69,7 +78,9 @@ class Poller:
         self._due_times = [*self.views.due_times(needed, now).values(), *self._changes.due_times()]
         return list(supervisors)
 
-    def _groups_in_binds(self, supervisors: Sequence[LiveSupervisor]) -> list[list[LiveSupervisor]]:
+    def _groups_in_binds(
+        self, supervisors: Sequence[LiveSupervisor], wanted: Container[str]
+    ) -> list[list[LiveSupervisor]]:
         """Return the members of each service group that has a bind, or that one leads to."""
         groups: dict[str, list[LiveSupervisor]] = defaultdict(list)
         for supervisor in supervisors:
@@ -79,7 +90,7 @@ class Poller:
         services = list(filter(None, (self._find_service(*target) for target in targets)))
 
         def is_selected(pod: RingPod) -> bool:
-            return any(service.may_lead_to(pod.namespace, pod.selectable) for service in services)
+            return pod.uid in wanted or any(service.may_lead_to(pod.namespace, pod.selectable) for service in services)
 
         return [
             members for name, members in groups.items() if name in names or any(is_selected(m.pod) for m in members)

@@ -47,11 +47,12 @@ class BindRepeater:
     def __init__(self, registry: SupervisorRegistry, deliverer: Deliverer) -> None:
         self._registry, self._deliverer = registry, deliverer
         self._consumers: dict[str, _Consumer] = {}
+        self._has_planned = False
 
     def forget(self) -> None:
         """Forget what the pods had, because an active controller may change it."""
-        if self._consumers:
-            self._consumers = {}
+        if self._has_planned:
+            self._consumers, self._has_planned = {}, False
             self._deliverer.forget()
 
     def plan(self, observed: Observation, now: float) -> list[Message]:
@@ -59,6 +60,7 @@ class BindRepeater:
         self._consumers = {p.uid: self._consumers.get(p.uid, _Consumer()) for p in observed.pods if p.service_binds}
         consumers = [supervisor for supervisor in observed.supervisors if supervisor.pod.service_binds]
         self._poll(consumers, now)
+        self._has_planned = True
         planned = self._deliverer.plan(observed, now, hurried=False)
         for consumer in consumers:
             self._consumers[consumer.pod.uid].rumors |= self._rumors_of(consumer)

@@ -13,7 +13,15 @@ from typing import Any, NamedTuple
 
 from webhook.admission.clustered import read_clustering
 from webhook.admission.protection import InjectedPod, read_injected
-from webhook.common.names.keys import AWAITED_MEMBERS, CONFIG_GENERATION, PEERS, PREFIX, SWITCHOVER, SWITCHOVER_REFUSED
+from webhook.common.names.keys import (
+    AWAITED_MEMBERS,
+    CONFIG_GENERATION,
+    PEERS,
+    PREFIX,
+    RESTORE_LABEL,
+    SWITCHOVER,
+    SWITCHOVER_REFUSED,
+)
 from webhook.common.names.rings import Ring
 from webhook.common.objects.owners import template_label
 from webhook.common.objects.raw import containers_of, controller_of, mapping, objects, sequence
@@ -46,7 +54,6 @@ from webhook.rings.core.pods import (
     LEADER_MANAGER,
     LEADS,
     PEERS_MANAGER,
-    RESTORE_LABEL,
     SELECTOR,
     UNKNOWN,
     Gateway,
@@ -109,6 +116,7 @@ def reduce_pod(pod: Mapping[str, Any], injected: InjectedPod | None) -> RingPod:
         uid=_text(metadata, "uid"),
         ring=ring,
         ring_label=sys.intern(label),
+        has_implicit_ring=injection is not None and injection.has_implicit_ring(label),
         has_peers_file=PEERS_VOLUME in volumes,
         gossips=labels.get(DISCOVERY_LABEL) != "services" or PEERS_VOLUME in volumes or has_leader_topology,
         injected=injection is not None,

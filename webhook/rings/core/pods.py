@@ -19,9 +19,6 @@ from webhook.rings.core.service import HTTP_PORT
 SELECTOR = PREFIX + "service"
 """The label that every injected pod has."""
 
-RESTORE_LABEL = "velero.io/restore-name"
-"""Velero puts this label on each object that it restores (pkg/restore/restore.go, `addRestoreLabels`)."""
-
 LEADS = "true"
 DELETION_COST = "controller.kubernetes.io/pod-deletion-cost"
 
@@ -163,6 +160,9 @@ class RingPod:
     ring: Ring | None
     """The ring is None if discovery is external or none, or if `ring_label` is not the name of a ring."""
     ring_label: str
+    has_implicit_ring: bool = False
+    """Whether the webhook has chosen its ring, because nothing names one."""
+
     has_peers_file: bool
     """Whether the pod receives peers from the controller, and may be a peer of others."""
     gossips: bool = True

@@ -19,6 +19,7 @@ from typing import Any
 
 from webhook.common.names.keys import PREFIX
 from webhook.common.names.rings import Ring
+from webhook.common.objects import implicit_rings
 from webhook.common.text import quote_value
 from webhook.inject.membership import RING_LABEL
 
@@ -67,6 +68,7 @@ _FORBIDDEN_FIELDS = {
     "publishNotReadyAddresses": "the name leads to pods that end, or whose node is dead",
 }
 
+_LABELS = (MANAGED_BY[0], RING_LABEL, implicit_rings.LABEL)
 _METADATA_FIELDS = ("name", "namespace", "uid", "creationTimestamp", "deletionTimestamp")
 _SPEC_FIELDS = (*_REQUIRED_FIELDS, *_FORBIDDEN_FIELDS, "ports")
 _MAX_ENTRIES = 10
@@ -114,10 +116,7 @@ def desired_service(ring: Ring) -> Object:
 
 def ring_of(service: Mapping[str, Any]) -> Ring | None:
     """Return the ring whose Service has this name, even if another program created it, or None."""
-    metadata = service["metadata"]
-    name = metadata["name"]
-    ring = name.removeprefix(_NAME_PREFIX)
-    return Ring(metadata["namespace"], ring) if ring not in ("", name) else None
+    return Ring.of_service(service["metadata"]["namespace"], service["metadata"]["name"])
 
 
 def projection(raw: Mapping[str, Any]) -> dict[str, Any] | None:
@@ -129,7 +128,7 @@ def projection(raw: Mapping[str, Any]) -> dict[str, Any] | None:
         return None
     spec = raw.get("spec") or {}
     metadata = {name: raw["metadata"][name] for name in _METADATA_FIELDS if name in raw["metadata"]}
-    metadata["labels"] = {name: value for name, value in _labels(raw).items() if name in (MANAGED_BY[0], RING_LABEL)}
+    metadata["labels"] = {name: value for name, value in _labels(raw).items() if name in _LABELS}
     max_lengths = _MAX_ANNOTATION_LENGTHS
     metadata["annotations"] = {k: v[: max_lengths[k]] for k, v in _annotations(raw).items() if k in max_lengths and v}
     return {"metadata": metadata, "spec": {name: _truncated(spec[name]) for name in _SPEC_FIELDS if name in spec}}
@@ -222,6 +221,13 @@ def with_annotation(service: Mapping[str, Any], name: str, value: str) -> Object
     others = {k: v for k, v in _annotations(annotated).items() if k != name}
     annotated["metadata"]["annotations"] = others | ({name: value} if value else {})
     return annotated
+
+
+def with_origin(service: Mapping[str, Any], ring: Ring, *, implicit: bool) -> Object:
+    """Return a copy of a Service whose labels say whether its ring is implicit."""
+    others = {name: value for name, value in _labels(service).items() if name != implicit_rings.LABEL}
+    labels = others | implicit_rings.labels(ring, implicit=implicit)
+    return {**service, "metadata": {**service["metadata"], "labels": labels}}
 
 
 def key_revision(service: Mapping[str, Any]) -> str | None:

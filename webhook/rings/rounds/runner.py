@@ -6,9 +6,9 @@ All state here is a cache. A new controller learns it again within a few rounds,
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 
-from webhook.rings.binds.bound_services import FindService
 from webhook.rings.binds.deliverer import Deliverer
 from webhook.rings.binds.forwarding import is_old
+from webhook.rings.binds.neighbors import Neighbors
 from webhook.rings.binds.repeater import BindRepeater
 from webhook.rings.core.pods import RingPod
 from webhook.rings.healing.planner import plan_repairs
@@ -42,7 +42,7 @@ class RoundRunner:
         allowed: Callable[[], bool] = lambda: True,
         cluster: Cluster | None = None,
         handover_delay: float = HANDOVER_DELAY,
-        find_service: FindService = lambda _namespace, _name: None,
+        neighbors: Neighbors | None = None,
     ) -> None:
         self.last_round_at = 0.0
         # These parts remember Kubernetes' reports, the Supervisors' identities, and our messages between rounds.
@@ -56,7 +56,7 @@ class RoundRunner:
         self._first_requests = FirstRequests(self._registry)
         self._observer = Observer(self._registry, containers, self._schedule)
         self._sender = MessageSender(self._registry, containers, self._history, allowed)
-        self._deliverer = Deliverer(self._registry, find_service)
+        self._deliverer = Deliverer(self._registry, neighbors or Neighbors())
         self._deliveries = Deliveries(
             self._registry, self._deliverer, lambda: replace(self._sender, history=MessageHistory())
         )

@@ -15,15 +15,17 @@ from tests.rings.binds.conditions.members import (
     unprobed,
     views_of,
 )
-from webhook.rings.binds.backends import Backend, find_backend
+from webhook.rings.binds.backends import Backend, exporters_of, find_backend
 
 
 def backend(*supervisors, port="", **spec):
-    return find_backend(service(**spec), port, [s.pod for s in supervisors], supervisors, views_of(*supervisors))
+    return find_backend(
+        service(**spec), port, [s.pod for s in supervisors], exporters_of(supervisors, views_of(*supervisors))
+    )
 
 
 def test_missing_service_has_no_pods():
-    assert find_backend(None, "", [member(1).pod], [member(1)], views_of(member(1))) == Backend(None)
+    assert find_backend(None, "", [member(1).pod], []) == Backend(None)
 
 
 def test_exports_of_the_newest_pod_come_first_and_pods_that_are_not_ready_are_apart():

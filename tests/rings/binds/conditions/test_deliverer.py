@@ -21,6 +21,7 @@ from tests.rings.binds.conditions.members import (
 )
 from webhook.rings.binds.deliverer import Deliverer
 from webhook.rings.binds.first import GRACE_SECONDS
+from webhook.rings.binds.neighbors import Neighbors
 from webhook.rings.binds.problems import BindCause
 from webhook.rings.gossip.reported import Age
 from webhook.rings.gossip.rumors import Health
@@ -40,7 +41,7 @@ class Ring:
         self.responses = {s.pod.uid: s.reported for s in supervisors}
         self.registry = Mock(supervisors=list(supervisors), unreachable={}, fetch_states=self._fetch_states)
         self.registry.client.key_of = lambda pod: pod.key.secret
-        self.deliverer = Deliverer(self.registry, lambda *_: service())
+        self.deliverer = Deliverer(self.registry, Neighbors(lambda *_: service()))
         self._observed = supervisors
 
     def _fetch_states(self, pods):

@@ -18,7 +18,7 @@ from webhook.diagnosis.cluster.existing_installation import ENFORCE_LABEL
 from webhook.diagnosis.cluster.installation import read_installation
 from webhook.diagnosis.explain.explanation import Result, Subject, explain
 from webhook.diagnosis.explain.resources import DEPLOYMENT, STATEFUL_SET
-from webhook.diagnosis.queries import collection_path, list_objects, read_namespace
+from webhook.diagnosis.queries import collection_path, list_objects, read_implicit_rings, read_namespace
 from webhook.diagnosis.status.services import workload_names
 from webhook.inject.annotations.spec import SupervisorSpec
 from webhook.inject.decide import INJECTION_LABEL
@@ -48,18 +48,20 @@ def check_namespace(manifest: Manifest, kubeconfig: Path | None, context: str) -
             warnings.append(f"there is no namespace {name}: " + command("{} create namespace {}", kubectl, name))
         target = Namespace(name, {NAME_LABEL: name}, {}) if raw is None else Namespace.from_object(raw)
         installation = read_installation(client, name, assume_defaults=True)
+        with api_errors(client, f"get Services in namespace {name}", "; or use --offline"):
+            installed = installation.context.with_rings(name, read_implicit_rings(client, name))
         template = workload["spec"]["template"]
         resource = STATEFUL_SET if workload["kind"] == STATEFUL_SET.kind else DEPLOYMENT
         source = KubeObject(workload, (), workload["apiVersion"], workload["kind"])
         subject = Subject.from_object(source, resource, name)
-        explanation = explain(subject, installation.entries, installation.context, target)
+        explanation = explain(subject, installation.entries, installed, target)
         if explanation.code in _NOT_ENABLED:
             label = command("{} label namespace {} {}=enabled --overwrite", kubectl, name, INJECTION_LABEL)
             warnings.append(
                 f"namespace {name} is not enabled for injection, so the annotations have no effect: {label}"
             )
             enabled = replace(target, labels={**target.labels, INJECTION_LABEL: "enabled"})
-            explanation = explain(subject, installation.entries, installation.context, enabled)
+            explanation = explain(subject, installation.entries, installed, enabled)
         if explanation.result is not Result.INJECTED:
             message = f"the pods are not injected in namespace {name}: {explanation.message} {explanation.advice}"
             warnings.append(escape_controls(message.rstrip()))

@@ -22,6 +22,7 @@ spec:
         habitat.sh/service: redis
         habitat.sh/topology: standalone
         habitat.sh/config-secret: cache-settings
+        habitat.sh/ring: default
     spec:
       containers:
       - name: habitat-service
@@ -44,6 +45,7 @@ spec:
         habitat.sh/service: front
         habitat.sh/topology: standalone
         habitat.sh/bind: sessions:redis.default
+        habitat.sh/ring: default
     spec:
       containers:
       - name: habitat-service

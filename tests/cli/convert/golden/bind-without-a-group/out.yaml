@@ -15,6 +15,7 @@ spec:
         habitat.sh/service: shop
         habitat.sh/topology: standalone
         habitat.sh/bind: database:mysql.default
+        habitat.sh/ring: default
     spec:
       containers:
       - name: habitat-service

@@ -15,6 +15,7 @@ spec:
         habitat.sh/service: postgresql
         habitat.sh/group: books
         habitat.sh/topology: standalone
+        habitat.sh/ring: default
     spec:
       containers:
       - name: habitat-service
@@ -37,6 +38,7 @@ spec:
         habitat.sh/service: ledger
         habitat.sh/topology: standalone
         habitat.sh/bind: database:postgresql.books,cache:redis.default
+        habitat.sh/ring: default
     spec:
       containers:
       - name: habitat-service

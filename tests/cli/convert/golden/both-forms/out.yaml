@@ -14,6 +14,7 @@ spec:
       annotations:
         habitat.sh/service: new
         habitat.sh/topology: standalone
+        habitat.sh/ring: default
     spec:
       containers:
       - name: habitat-service
@@ -35,6 +36,7 @@ spec:
       annotations:
         habitat.sh/service: old
         habitat.sh/topology: standalone
+        habitat.sh/ring: default
     spec:
       containers:
       - name: habitat-service

@@ -15,6 +15,7 @@ spec:
         habitat.sh/service: api
         habitat.sh/topology: standalone
         habitat.sh/channel: stable
+        habitat.sh/ring: default
     spec:
       containers:
       - name: habitat-service

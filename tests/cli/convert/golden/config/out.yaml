@@ -23,6 +23,7 @@ spec:
         habitat.sh/group: edge
         habitat.sh/topology: standalone
         habitat.sh/config-secret: web-settings
+        habitat.sh/ring: default
     spec:
       containers:
       - name: habitat-service

@@ -15,6 +15,7 @@ spec:
         habitat.sh/service: vault
         habitat.sh/topology: leader
         habitat.sh/ring-key: payments-orders-and-everything-around-them-20180304050607
+        habitat.sh/ring: default
     spec:
       containers:
       - name: habitat-service

@@ -15,6 +15,7 @@ spec:
         habitat.sh/service: redis
         habitat.sh/group: tuned
         habitat.sh/topology: standalone
+        habitat.sh/ring: default
     spec:
       containers:
       - name: habitat-service

@@ -24,6 +24,7 @@ spec:
         habitat.sh/group: edge
         habitat.sh/topology: standalone
         habitat.sh/files-secret: proxy-users
+        habitat.sh/ring: default
     spec:
       containers:
       - name: habitat-service

@@ -23,6 +23,7 @@ items:
           annotations:
             habitat.sh/service: basket
             habitat.sh/topology: standalone
+            habitat.sh/ring: default
         spec:
           containers:
             - name: habitat-service

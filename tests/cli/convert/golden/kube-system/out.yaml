@@ -15,6 +15,7 @@ spec:
       annotations:
         habitat.sh/service: agent
         habitat.sh/topology: standalone
+        habitat.sh/ring: default
     spec:
       containers:
       - name: habitat-service

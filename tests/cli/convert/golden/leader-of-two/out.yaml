@@ -14,6 +14,7 @@ spec:
       annotations:
         habitat.sh/service: consul
         habitat.sh/topology: leader
+        habitat.sh/ring: default
     spec:
       containers:
       - name: habitat-service

@@ -17,6 +17,7 @@ spec:
         habitat.sh/service: rabbitmq
         habitat.sh/group: production
         habitat.sh/topology: leader
+        habitat.sh/ring: default
     spec:
       containers:
       - name: habitat-service

@@ -20,6 +20,7 @@ spec:
         habitat.sh/service: printer
         habitat.sh/group: nightly
         habitat.sh/topology: standalone
+        habitat.sh/ring: default
     spec:
       containers:
       - name: habitat-service

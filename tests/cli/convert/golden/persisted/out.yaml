@@ -26,6 +26,7 @@ spec:
         habitat.sh/service: redis
         habitat.sh/group: store
         habitat.sh/topology: leader
+        habitat.sh/ring: default
         habitat.sh/data-volume: persistent
     spec:
       containers:

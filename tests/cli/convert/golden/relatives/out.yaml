@@ -30,6 +30,7 @@ spec:
       annotations:
         habitat.sh/service: tutorial
         habitat.sh/topology: standalone
+        habitat.sh/ring: default
     spec:
       containers:
       - name: habitat-service

@@ -15,6 +15,7 @@ spec:
         habitat-name: watcher
       annotations:
         habitat.sh/service: watcher
+        habitat.sh/ring: default
     spec:
       serviceAccountName: watcher
       containers:

@@ -14,6 +14,7 @@ spec:
       annotations:
         habitat.sh/service: greeter
         habitat.sh/topology: standalone
+        habitat.sh/ring: default
     spec:
       containers:
       - name: habitat-service

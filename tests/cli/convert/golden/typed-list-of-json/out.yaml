@@ -23,7 +23,8 @@
                         },
                         "annotations": {
                             "habitat.sh/service": "basket",
-                            "habitat.sh/topology": "standalone"
+                            "habitat.sh/topology": "standalone",
+                            "habitat.sh/ring": "default"
                         }
                     },
                     "spec": {
@@ -73,6 +74,7 @@
                         "annotations": {
                             "habitat.sh/service": "redis",
                             "habitat.sh/topology": "standalone",
+                            "habitat.sh/ring": "default",
                             "habitat.sh/data-volume": "persistent"
                         }
                     },

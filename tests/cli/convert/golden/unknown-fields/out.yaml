@@ -16,6 +16,7 @@ spec:
       annotations:
         habitat.sh/service: redis
         habitat.sh/topology: standalone
+        habitat.sh/ring: default
     spec:
       containers:
       - name: habitat-service
