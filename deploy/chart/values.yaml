@@ -59,7 +59,7 @@ serve:
   allowSingleReplica: false
   # watch: read labels and default.habitat.sh/* annotations of namespaces from the API server. none: never call the API
   # server. The pods then have no token, no permissions and no outgoing connections. Namespace defaults have no effect, and
-  # rollouts are not guarded.
+  # rollouts are not guarded. Workloads that name no ring then share the ring default, so name each ring before you switch.
   namespaces: watch
   # Write warnings about pods as Events on their owners, where `kubectl describe` shows them. Needs permission to create
   # Events, and namespaces: watch.
@@ -202,7 +202,7 @@ rings:
   # Services. none: it never contacts them, which turns these three features off.
   gossip: managed
   # Names of rings whose keys the controller may read, in all namespaces. It needs this only to repair rings whose managed key
-  # is not derived from the master key. See docs/security.md.
+  # is not derived from the master key. An empty list also turns off the copies of keys. See docs/security.md.
   adoptKeys: [default]
   # Check changed ConfigMaps, and deliver them to running Supervisors within seconds instead of about a minute. This lets the
   # controller read every ConfigMap.

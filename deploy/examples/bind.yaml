@@ -1,7 +1,7 @@
 # A provider and a consumer. The consumer binds to the provider's Service, so it
 # keeps serving while the provider's pods are replaced (docs/binds.md).
 #
-# Both are in the same ring, so the consumer also gets the provider's exports.
+# Each has its own ring, and the consumer gets only the provider's exports.
 apiVersion: v1
 kind: Service
 metadata:
@@ -24,7 +24,6 @@ spec:
       annotations:
         habitat.sh/service: memcached
         habitat.sh/group: production
-        habitat.sh/ring: shop
         # Accepts Chef's license for this pod.
         habitat.sh/license: accept-no-persist
     spec:
@@ -53,7 +52,6 @@ spec:
       annotations:
         habitat.sh/service: shop
         habitat.sh/group: production
-        habitat.sh/ring: shop
         # NAME:service/SERVICE. The package's plan declares NAME in pkg_binds.
         # With an unknown name, the Supervisor exits.
         # Separate several binds by commas.

@@ -14,7 +14,7 @@ spec:
       labels: {app: redis-tuned}
       annotations:
         habitat.sh/service: redis
-        habitat.sh/ring: tuned
+        habitat.sh/group: tuned
         habitat.sh/config: |
           # The names are those of the package's default.toml.
           tcp-backlog = 128

@@ -26,7 +26,7 @@ spec:
       labels: {app: redis-secret}
       annotations:
         habitat.sh/service: redis
-        habitat.sh/ring: secret
+        habitat.sh/group: secret
         habitat.sh/config-secret: redis-config
         # Accepts Chef's license for this pod.
         habitat.sh/license: accept-no-persist

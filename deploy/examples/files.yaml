@@ -24,7 +24,6 @@ spec:
       labels: {app: nginx}
       annotations:
         habitat.sh/service: nginx
-        habitat.sh/ring: web
         habitat.sh/files-secret: nginx-files
         # Accepts Chef's license for this pod.
         habitat.sh/license: accept-no-persist

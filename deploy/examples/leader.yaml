@@ -32,9 +32,6 @@ spec:
           protected-mode = "no"
           min-slaves-to-write = 1
         habitat.sh/group: production
-        # Without this line, the pods join the ring `default` of their
-        # namespace.
-        habitat.sh/ring: redis
         # Accepts Chef's license for these pods.
         habitat.sh/license: accept-no-persist
     spec:

@@ -28,7 +28,6 @@ spec:
       labels: {app: postgresql}
       annotations:
         habitat.sh/service: postgresql
-        habitat.sh/ring: storage
         habitat.sh/data-volume: data
         # Accepts Chef's license for these pods.
         habitat.sh/license: accept-no-persist

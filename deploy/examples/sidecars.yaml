@@ -13,7 +13,7 @@ spec:
       labels: {app: redis-exporter}
       annotations:
         habitat.sh/service: redis
-        habitat.sh/ring: observed
+        habitat.sh/group: observed
         habitat.sh/container: redis
         # Accepts Chef's license for this pod.
         habitat.sh/license: accept-no-persist

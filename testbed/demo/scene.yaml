@@ -15,6 +15,8 @@ spec:
       labels: {app: demo-web}
       annotations:
         habitat.sh/service: web
+        # The demo shares one ring, to show how a split heals. Without this
+        # line, each service has a ring of its own, and keeps its secrets.
         habitat.sh/ring: demo
         # This Service leads to the leader of the database.
         habitat.sh/bind: database:service/demo-db-leader

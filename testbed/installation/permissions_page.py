@@ -81,12 +81,12 @@ values. With `watchNamespaces` and `certificates.mode=certManager`, none of them
 
 | finding | about | answer | Trivy stops reporting it with |
 |---|---|---|---|
-| KSV-0041, CRITICAL | `create` on Secrets | The policy admits only ring keys and gateway tokens, by their names, labels, and contents. It allows no read. | `watchNamespaces` |
-| KSV-0041, CRITICAL | `get` on Secrets | It names only the keys of the rings in `rings.adoptKeys`. | `rings.adoptKeys=[]`, or `watchNamespaces` |
+| KSV-0041, CRITICAL | `create` and `delete` on Secrets | The policy admits only ring keys, their copies, and gateway tokens, by their names and labels. It allows no read. | `watchNamespaces` |
+| KSV-0041, CRITICAL | `get` and `update` on Secrets | It names only our copies of keys, and for `get`, the keys of the rings in `rings.adoptKeys`. | `rings.adoptKeys=[]`, or `watchNamespaces` |
 | KSV-0114, CRITICAL | `patch` on webhook configurations | It names only our own two, and the policy admits only a change of `caBundle`. | [your own certificates](../install.md#use-your-own-certificates) |
 | KSV-0056, HIGH | writes to Services | The policy admits only the headless Services of rings. | nothing |
 | KSV-0048, MEDIUM | `patch` on pods | The policy admits only our own annotations and labels, on injected pods. | nothing |
-| KSV-0049, MEDIUM | `patch` on ConfigMaps | It names only our own list of rings without a key. | nothing |
+| KSV-0049, MEDIUM | `patch` on ConfigMaps | It names only our own lists of rings. | nothing |
 | KSV-0113, MEDIUM | Secrets in one namespace | These Secrets hold our certificates and the master key. With `watchNamespaces`, this finding also covers the permissions of the first two rows. | nothing |
 | KSV-0011, LOW | no limit on CPU | Throttling would delay the creation of pods, and failovers. | `serve.resources` and `controller.resources` |
 | KSV-0040, LOW | no quota for CPU and memory | The chart leaves such a quota to you. | your own ResourceQuota |

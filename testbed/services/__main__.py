@@ -45,6 +45,8 @@ from testbed.services import (
     first,
     gateway,
     hardening,
+    isolation,
+    kept_ring,
     neighbors,
     new_again,
     operations,
@@ -117,7 +119,7 @@ from webhook.packages.images.oci.errors import RegistryError
 
 MODULES = (operations, cuts, web, volume, outage, data, availability, fencing, restarts, edits, new_again, upgrade)
 MODULES += (gateway, orders, postgresql_lifecycle, binds, first, bound_databases, age, configuration, charts)
-MODULES += (fields, own_builder, rollouts, two_groups)
+MODULES += (fields, own_builder, rollouts, two_groups, isolation, kept_ring)
 MODULES += (stopping, stopping_databases, probes)
 MODULES += (config_sources, config_from_env, applied)
 MODULES += (bind_restarts, bind_edits, saved_state, own_elections, restores)
@@ -222,6 +224,7 @@ def _installed_product(
     upgrades += [config_sources.BEFORE_REPORTS for scenario in scenarios if scenario.name == config_sources.UPGRADE]
     upgrades += [hardening.FIRST_VOLUMES for s in scenarios if s.name.startswith("hardened/upgrade")]
     upgrades += [LAST_RELEASE for s in scenarios if s.name in (delivery.NAME, no_controller.NAME)]
+    upgrades += [kept_ring.RELEASE for s in scenarios if s.name == kept_ring.NAME]
     for commit in upgrades:
         cached_image(tree_of(commit))
     if upgrades or not arguments.reuse:
@@ -288,7 +291,7 @@ def _options(arguments: argparse.Namespace) -> Options:
 def _needs_workers(operation: str) -> bool:
     areas = ("data/", "availability/", "supervisor/", "gateway/cost", "stop/node/", "own-builder/", "rollout/webhook")
     areas += ("rejected/", "apiserver-down/", "hardened/", "neighbors/", "installation/", "maintenance/")
-    areas += ("hazards/", "defaults/", "applied/other-group", delivery.NAME)
+    areas += ("hazards/", "defaults/", "applied/other-group", delivery.NAME, kept_ring.NAME)
     return operation.startswith(areas) or operation.endswith((*upgrade.NODE_OPERATIONS, "node-dies", "binds/restart"))
 
 

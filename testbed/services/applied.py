@@ -158,6 +158,7 @@ def _time_to_ready(run: Run, case: Case) -> None:
 
 def _other_group(run: Run, case: Case) -> None:
     """Beside a group with a value, replace a pod of this tree and one of the last release at once."""
+    run.share_ring()
     _apply(_start(run, case), case)
     ours, theirs = (plain(run, WEB["healthy"], name) for name in ("ours", "theirs"))
     workloads = [ours.start(), previous.injected_by_previous(theirs).start()]

@@ -21,7 +21,12 @@ def _install(run: Run, release: str, annotations: dict[str, str]) -> Workload:
     chart.parent.mkdir(exist_ok=True)
     helm("create", str(chart))
     repository, _, tag = run.product.image(_PROXY).rpartition(":")
-    ours = {"service": _PROXY.split("/")[1], "license": "accept-no-persist", "bind": "backend:web.default"}
+    ours = {
+        "service": _PROXY.split("/")[1],
+        "license": "accept-no-persist",
+        "bind": "backend:web.default",
+        "ring": "web",
+    }
     values = {
         "image": {"repository": repository, "tag": tag},
         "service": {"port": HTTP_PORT},

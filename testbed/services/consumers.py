@@ -11,6 +11,8 @@ from testbed.services.packages import HTTP_PORT, WEB
 from testbed.services.results import Result
 from testbed.services.scenario import Run
 from testbed.services.workload import Workload, until
+from webhook.common.names.rings import own_ring_of
+from webhook.inject.annotations.binds import ServiceBind
 
 PER_SECOND = 10
 SETTLE_SECONDS = 5
@@ -29,6 +31,8 @@ def consumer(run: Run, ident: str, name: str, bind: str, *options: str) -> Workl
     """Return the manifests of two pods with a bind. Their name is also that of their group."""
     workload = run.new(ident, f"--name={name}", f"--group={name}", "--replicas=2", "--restricted", *options)
     workload.annotations["habitat.sh/bind"] = bind
+    if not ServiceBind.parse(bind):
+        workload.annotations.setdefault("habitat.sh/ring", own_ring_of(bind.partition(":")[2]))
     return _prepared(workload)
 
 

@@ -91,6 +91,8 @@ class Group:
             workload.annotations["habitat.sh/gateway-auth"] = setup.gateway_auth
         if setup.volumes:
             run.cleanup.enter_context(host_volumes(workload, run.scratch, 0o777))
+        if setup.application_pods:
+            run.share_ring()
         database.prepare(workload)
         workload.apply()
         if setup.application_pods:

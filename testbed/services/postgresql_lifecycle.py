@@ -117,6 +117,7 @@ def _bind(run: Run) -> None:
     run.product.builder.publish(BINDING_WEB, "pkg_exports=([port]=port)", f"port = {HTTP_PORT}\n", (HTTP_PORT,))
     shop = run.new(BINDING_WEB, "--replicas=1", "--restricted")
     shop.annotations.update({"habitat.sh/bind": "database:postgresql15.default", "habitat.sh/gateway-auth": "managed"})
+    shop.annotations["habitat.sh/ring"] = "postgresql15"
     (pod,) = shop.start().pods()
     result.require(http_get(pod.address, HTTP_PORT).decode() == postgresql.PASSWORD, "the bind lacks the password")
     result.require(not any(map(_has_open_gateway, [pod, *group.pods()])), "a gateway shows the password")

@@ -97,6 +97,12 @@ class Run:
             workload.container["readinessProbe"]["periodSeconds"] = self.options.probe_period
         return workload
 
+    def share_ring(self) -> None:
+        """Put all later workloads of the namespace into the ring default."""
+        self.product.cluster.kubectl(
+            "annotate", "namespace", self.namespace, "default.habitat.sh/ring=default", "--overwrite"
+        )
+
     def record(self, result: Result) -> None:
         result.supervisor = self.product.packages.version
         self.results.append(result)

@@ -203,7 +203,7 @@ def _hung_supervisor(run: Run, name: str, user: str) -> Result:
 def _never_started(run: Run, name: str, user: str) -> Result:
     """Delete a pod that waits for a bind, and one whose `init` hook hangs."""
     waits = _web(run, user, LONG_GRACE_SECONDS, {}, "waits")
-    waits.annotations["habitat.sh/bind"] = "cache:redis.default"
+    waits.annotations.update({"habitat.sh/bind": "cache:redis.default", "habitat.sh/ring": "redis"})
     hangs = _web(run, user, LONG_GRACE_SECONDS, {"hooks/init": "#!/bin/sh\necho begun\nexec sleep 86400\n"}, "hangs")
     times = []
     for workload, text in ((waits, "Waiting for service binds"), (hangs, "begun")):

@@ -39,12 +39,12 @@ The comment above each rule becomes its reason in docs/reference/permissions.md.
 - apiGroups: [""]
   resources: [secrets]
   verbs: [delete]
-# Copies of the keys of these rings, for the case that the master key is lost.
+{{- with .Values.rings.adoptKeys }}
+# To keep copies of the keys of these rings, in case the master key is lost.
 - apiGroups: [""]
   resources: [secrets]
   resourceNames: [habitat-ring-key-copies]
   verbs: [get, update]
-{{- with .Values.rings.adoptKeys }}
 # To adopt the keys of the rings in rings.adoptKeys, if they are not derived from the master key.
 - apiGroups: [""]
   resources: [secrets]

@@ -17,8 +17,6 @@ spec:
       labels: {app: orders}
       annotations:
         habitat.sh/service: orders
-        # Without a bind, the application need not join the database's ring.
-        habitat.sh/ring: orders
         # Readiness does not query the database, so the pods stay in their
         # Service during a failover.
         habitat.sh/ready-port: http

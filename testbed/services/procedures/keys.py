@@ -50,8 +50,7 @@ def _rotate(run: Run, reader: Reader) -> None:
     with _changing_the_key(run, reader, _start(run)):
         reader.follow(PAGE, STOP)
         reader.follow(PAGE, "Rotate a key")
-    run.new(WEB["healthy"], "--name=later", "--replicas=1").start()
-    assert "habitat-ring-default" not in reader.run("kubectl -n shop get services,secrets"), "the old ring exists"
+    assert "habitat-ring-redis" not in reader.run("kubectl -n shop get services,secrets"), "the old ring exists"
 
 
 def _use_own_keys(run: Run, reader: Reader) -> None:
@@ -64,7 +63,7 @@ def _use_own_keys(run: Run, reader: Reader) -> None:
 
 
 def _replace_master_key(run: Run, reader: Reader) -> None:
-    with _changing_the_key(run, reader, _start(run)):
+    with _changing_the_key(run, reader, start_redis(run)):
         reader.follow("runbook.md", "Back up the master key")
         reader.follow(PAGE, STOP)
         reader.follow(PAGE, "Replace the master key")
@@ -77,6 +76,7 @@ def _add_key_and_move(run: Run, reader: Reader) -> None:
     reader.follow(PAGE, STOP)
     reader.follow(PAGE, "Rings without a key")
     assert variable(redis.leader(), "HAB_RING_KEY"), "the ring has no key"
+    reader.words['ring":"redis'] = 'ring":"fresh'
     for heading in ("Move a group to another ring", "Move to a fresh ring"):
         reader.follow("rings.md", heading)
     assert "deleted Service" in reader.follow("rings.md", "Remove an empty ring")

@@ -237,7 +237,7 @@ rules:
   - apiGroups: [""]
     resources: [secrets]
     verbs: [delete]
-  # Copies of the keys of these rings, for the case that the master key is lost.
+  # To keep copies of the keys of these rings, in case the master key is lost.
   - apiGroups: [""]
     resources: [secrets]
     resourceNames: [habitat-ring-key-copies]

@@ -126,7 +126,8 @@ class KeyReconciler:
                 self._with_copy.add(run.ring)
 
     def _needs_copy(self, ring: Ring) -> bool:
-        return ring.name != DEFAULT_RING and self.services.is_implicit(ring)
+        may_read_keys = bool(self.context.settings.adopted())
+        return may_read_keys and ring.name != DEFAULT_RING and self.services.is_implicit(ring)
 
     def reconcile(self, run: Reconciliation) -> None:
         """Reconcile the Service, and create each missing Secret in an attempt of its own."""

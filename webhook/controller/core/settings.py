@@ -23,7 +23,8 @@ class CoreSettings:
     adopt_keys: str = setting(
         "default",
         "Comma-separated names of rings whose existing keys the controller may read if they are not derived from "
-        "--ring-keys-secret. Requires permission to read the Secrets habitat-ring-NAME-key.",
+        "--ring-keys-secret. Requires permission to read the Secrets habitat-ring-NAME-key. Unless the list is "
+        "empty, the controller also keeps copies of the keys of rings that no pod names.",
     )
     keyless_rings: str = setting(
         "habitat-webhook-keyless-rings",
