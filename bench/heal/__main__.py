@@ -7,7 +7,8 @@ import sys
 from pathlib import Path
 
 from bench.__main__ import FAILURES
-from bench.heal import cost, neighbors, trials, watches
+from bench.heal import cost, crowd, neighbors, trials, watches
+from bench.heal.idle import Variant
 from bench.machine import describe_machine
 from bench.report import Section, document, table
 from bench.rings.scale import Scale
@@ -19,6 +20,7 @@ PARTS = {
     "g": "what idle rings cost",
     "h": "what a busy namespace costs another",
     "i": "what the controller reads",
+    "j": "what a ring for each workload costs",
 }
 SCALES = (Scale(5000, 500), Scale(1000, 25), Scale(1000), Scale(3000, 1000))
 _PACKAGES = ("kubernetes", "urllib3", "orjson", "PyNaCl")
@@ -57,9 +59,12 @@ def _run(arguments: argparse.Namespace, directory: Path) -> list[Section]:
         elif part == "i":
             sizes = (100,) if arguments.quick else (5000, 20_000)
             sections.append(watches.measure(sizes, arguments.compare or LAST_RELEASE, part_directory))
+        elif part == "j":
+            pods, rounds = (60, 1) if arguments.quick else (1000, 7)
+            sections.append(crowd.measure(pods, rounds, arguments.compare or LAST_RELEASE, part_directory))
         else:
             scales = arguments.scale or ((Scale(60, 6),) if arguments.quick else SCALES)
-            variant = cost.Variant(arguments.former_members, arguments.consumers, arguments.compare)
+            variant = Variant(arguments.former_members, arguments.consumers, arguments.compare)
             variants = cost.WITH_AND_WITHOUT_PEERS if arguments.peerless else [variant]
             sections.append(cost.measure(scales, part_directory, variants))
     return sections

@@ -1,25 +1,22 @@
 """Measure how much a namespace that creates many rings delays another one (part h)."""
 
 import contextlib
-import json
-import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from statistics import median
 from uuid import uuid4
 
-from bench.errors import BenchError
+from bench.heal.failover import leader_group, replace_leader, seconds_until, settle
 from bench.report import Section, at_most
 from testbed.controlplane.progress import Progress
-from testbed.rings.installation import Installation, bare_pod, deployment
+from testbed.rings.installation import Installation, bare_pod
 from testbed.rings.observing import admin_request, get_object, leading
 from testbed.rings.simulated import simulated
-from testbed.rings.trials import Ring, wait
-from webhook.inject.membership import LEADER_LABEL
+from testbed.rings.trials import Ring
 
 RINGS = 300
-_CLIENTS, _MEMBERS = 8, 3
+_CLIENTS = 8
 _MAX_LEADER_DELAY_SECONDS, _MAX_KEY_SECONDS = 1.0, 2.0
 
 _LEADER, _KEY = "leader deleted: until another pod is labeled", "first pod of a new ring: until its key exists"
@@ -37,25 +34,15 @@ def measure(rounds: int, directory: Path) -> Section:
         rings, nodes = stack.enter_context(simulated(directory))
         progress = stack.enter_context(Progress("a busy neighbor"))
         stack.enter_context(leading(rings, "--gossip=managed"))
-        group = Ring(rings, nodes, stack.enter_context(rings.namespace()), "redis")
-        manifest = deployment(group.namespace, group.name, _MEMBERS, ring=group.name, topology="leader")
-        manifest["spec"]["template"]["spec"]["terminationGracePeriodSeconds"] = 30  # A leader needs it to hand over.
-        rings.cluster.apply(json.dumps(manifest))
+        group = stack.enter_context(leader_group(rings, nodes))
         for count in (0, RINGS) * rounds:
             progress.tick()
-            _settle(group)
+            settle(group)
             with _neighbor(rings, count), ThreadPoolExecutor(2) as pool:
-                futures = {_LEADER: pool.submit(_replace_leader, group), _KEY: pool.submit(_create_ring, group)}
+                futures = {_LEADER: pool.submit(replace_leader, group), _KEY: pool.submit(_create_ring, group)}
                 for name, future in futures.items():
                     seconds.setdefault((name, count), []).append(future.result())
     return _section(seconds)
-
-
-def _settle(group: Ring) -> None:
-    outcome = group.settle(_MEMBERS)
-    if not outcome.healed:
-        raise BenchError(f"the group did not come up: {'; '.join(outcome.problems)}")
-    time.sleep(10)  # The controller finishes with the last round, and sees that every member has the data.
 
 
 @contextlib.contextmanager
@@ -71,7 +58,7 @@ def _neighbor(rings: Installation, count: int) -> Iterator[None]:
             creation.result()
         yield
     for creation in creations:
-        _seconds_until("a key of the neighbor", creation.result())
+        seconds_until("a key of the neighbor", creation.result())
 
 
 def _create_pod(rings: Installation, namespace: str, ring: str) -> Callable[[], object]:
@@ -83,23 +70,7 @@ def _create_pod(rings: Installation, namespace: str, ring: str) -> Callable[[], 
 
 
 def _create_ring(group: Ring) -> float:
-    return _seconds_until("a key", _create_pod(group.rings, group.namespace, f"new-{uuid4().hex[:8]}"))
-
-
-def _replace_leader(group: Ring) -> float:
-    def leaders() -> list[str]:
-        return [pod["metadata"]["name"] for pod in group.rings.pods(group.namespace, f"{LEADER_LABEL}=true")]
-
-    (leader,) = leaders()
-    admin_request(group.rings, "DELETE", f"/api/v1/namespaces/{group.namespace}/pods/{leader}", expected=200)
-    return _seconds_until("a new leader", leaders)
-
-
-def _seconds_until(what: str, attempt: Callable[[], object]) -> float:
-    outcome = wait(lambda: [] if attempt() else [what])
-    if not outcome.healed:
-        raise BenchError(f"timed out waiting for {what}")
-    return outcome.seconds
+    return seconds_until("a key", _create_pod(group.rings, group.namespace, f"new-{uuid4().hex[:8]}"))
 
 
 def _section(seconds: dict[tuple[str, int], list[float]]) -> Section:

@@ -63,7 +63,7 @@ def _split_evenly(total: int, count: int) -> list[int]:
 
 def deployment(name: str, ring: str, **annotations: str) -> dict[str, Any]:
     """Return a Deployment with no replicas. Keywords are annotations, as in `injected`."""
-    template = injected(name, ring, **annotations)
+    template = injected(name, ring, implicit=False, **annotations)
     return {
         "apiVersion": "apps/v1",
         "kind": "Deployment",
@@ -72,11 +72,16 @@ def deployment(name: str, ring: str, **annotations: str) -> dict[str, Any]:
     }
 
 
-def injected(name: str, ring: str, **annotations: str) -> dict[str, Any]:
-    """Return the injected pod template of a 7 KiB review, in a ring. Keywords are further habitat.sh annotations."""
+def injected(name: str, ring: str, /, *, implicit: bool = False, **annotations: str) -> dict[str, Any]:
+    """Return the injected pod template of a 7 KiB review, in a ring. Keywords are further habitat.sh annotations.
+
+    For an `implicit` ring, the template names a service of that name, and no ring.
+    """
     original = _original_pod()
-    extra = {PREFIX + key.replace("_", "-"): value for key, value in {"ring": ring, **annotations}.items()}
-    metadata = {"labels": {APP: name}, "annotations": original["metadata"]["annotations"] | extra}
+    annotations |= {"service": ring, "group": "default"} if implicit else {"ring": ring}
+    extra = {PREFIX + key.replace("_", "-"): value for key, value in annotations.items()}
+    kept = {key: value for key, value in original["metadata"]["annotations"].items() if key != PREFIX + "ring"}
+    metadata = {"labels": {APP: name}, "annotations": kept | extra}
     pod = {"metadata": metadata, "spec": original["spec"]}
     outcome = inject(pod, InjectionContext(namespace=NAMESPACE))
     template: dict[str, Any] = apply(pod, outcome.operations)

@@ -103,6 +103,7 @@ def _fresh_ring(run: Run) -> None:
     """Follow "Move to a fresh ring" in docs/rings.md."""
     name, web, proxy = run.scenario.name, provider(run), consumer(run, PROXIES["first"], "proxy", "backend:service/web")
     web.on_rolled_out = proxy.on_rolled_out = None
+    run.share_ring()
     start(web, proxy)
     make_old([*web.pods(), *proxy.pods()], run.options.former_members or FORMER_MEMBERS)
     until("a note about the age", lambda: "ManyFormerMembers" in run.status().stdout, 60, 2)

@@ -112,6 +112,7 @@ def _deleted_secret(workload: Workload) -> Result:
 
 
 def _running_ring(run: Run) -> None:
+    run.share_ring()
     other_namespace = run.cleanup.enter_context(run.product.cluster.namespace(labels=LABELS))
     stranger = _web(run, other_namespace, "default", "managed")
     redis = run.new(PUBLIC_REDIS, "--topology=leader", "--restricted")
@@ -143,6 +144,7 @@ def _running_ring(run: Run) -> None:
 
 def _with_secret(run: Run, token: str) -> Workload:
     """Start a pod whose Secret was created before the controller's."""
+    run.share_ring()
     workload = _web(run, run.namespace, "default", "managed")
     workload.manifests.insert(0, secret(_SECRET, token=token))
     workload.apply()

@@ -26,13 +26,7 @@ _GOSSIP_SECONDS = 15
 _MAX_DELAY_SECONDS = 2
 _MAX_STATUS_LINES = 12
 
-_INHERIT = r"""
-environment=/proc/$(cat /hab/svc/*/PID)/environ
-token=$(tr '\0' '\n' <$environment | sed -n 's/^HAB_SUP_GATEWAY_AUTH_TOKEN=//p')
-[ -n "$token" ] || exit 1
-ask() { wget -q -O - --header "Authorization: Bearer $token" "http://$1" 2>&1; }
-"""
-"""Take the token from the service's own process, as an intruder in that process would."""
+_ASK = 'ask() { wget -q -O - --header "Authorization: Bearer $HAB_SUP_GATEWAY_AUTH_TOKEN" "http://$1" 2>&1; }\n'
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,10 +35,14 @@ class _Service:
     secret: str
     binds_to: str = ""
 
-    @property
-    def group(self) -> str:
-        labels = self.workload.pods()[0].raw["metadata"]["labels"]
-        return f"{labels['habitat.sh/service']}.{labels['habitat.sh/group']}"
+
+def _group(pod: Pod) -> str:
+    labels = pod.raw["metadata"]["labels"]
+    return f"{labels['habitat.sh/service']}.{labels['habitat.sh/group']}"
+
+
+def _config_path(pod: Pod) -> str:
+    return f"/services/{_group(pod).replace('.', '/')}/config"
 
 
 def _with_secret(workload: Workload, binds_to: str = "") -> _Service:
@@ -57,7 +55,7 @@ def _with_secret(workload: Workload, binds_to: str = "") -> _Service:
 def _start_application(run: Run) -> list[_Service]:
     database, report = run.new(POSTGRESQL, "--replicas=1"), run.new(REPORT, "--replicas=1")
     (passwords,) = (manifest for manifest in database.manifests if manifest["kind"] == "Secret")
-    passwords["stringData"]["password"] = password = "the-password-of-postgresql"
+    (password,) = set(re.findall("[0-9a-f]{48}", str(passwords["stringData"])))
     report.annotations["habitat.sh/bind"] = f"database:service/{database.name}"
     services = [_with_secret(run.new(WEB["healthy"], "--replicas=1")), _with_secret(report, database.name)]
     services.append(_Service(database, password))
@@ -74,19 +72,21 @@ def _start_redis(run: Run) -> _Service:
 
 
 def _shell(service: _Service, pod: Pod, user: str, script: str) -> str:
-    su = 'exec "$(readlink -f /bin/sh)" -c \'exec -a su "$0" -s /bin/sh -p "$1" -c "$2"\' "$(readlink -f /bin/sh)" "$@"'
-    return service.workload.kubectl("exec", pod.name, "--", "/bin/sh", "-c", su, "-", user, f"id -un; {script}")
+    """Run a script with the container's environment, which the service also inherits, and return its output."""
+    su = 'exec "$(readlink -f /bin/sh)" su -s /bin/sh -p "$0" -c "$1"'
+    return service.workload.kubectl("exec", pod.name, "--", "/bin/sh", "-c", su, user, f"id -un; {script}")
 
 
 def _read(own: _Service, pod: Pod, user: str, others: list[_Service]) -> set[str]:
     """Return the ways in which a user of a pod finds the secret of a workload that it does not bind to."""
-    neighbors = [each.address for other in others for each in other.workload.pods()]
+    neighbors = [each for other in others for each in other.workload.pods()]
     found = set()
-    for way, hosts in zip(WAYS, (neighbors, ["127.0.0.1"]), strict=False):
-        urls = (f"{host}:{GATEWAY_PORT}/{path}" for host in hosts for path in ("services", "census", "butterfly"))
-        output = _shell(own, pod, user, _INHERIT + "".join(f"ask {url}\n" for url in urls) + "true")
+    for way, targets in zip(WAYS, (neighbors, [pod]), strict=False):
+        paths = ((target, path) for target in targets for path in (_config_path(target), "/census", "/butterfly"))
+        urls = (f"{target.address}:{GATEWAY_PORT}{path}" for target, path in paths)
+        output = _shell(own, pod, user, _ASK + "".join(f"ask {url}\n" for url in urls) + "true")
         assert output.startswith(user), f"the commands did not run as {user}"
-        assert way == WAYS[0] or own.secret in output, "the token does not open the pod's own gateway"
+        assert way == WAYS[0] or own.secret in output, f"the own gateway shows no secret: {output[:200]!r}"
         if any(other.secret in output for other in others if other.workload.name != own.binds_to):
             found.add(way)
     return found
@@ -96,17 +96,15 @@ def _apply(own: _Service, pod: Pod, user: str, others: list[_Service], version: 
     """Apply a setting to each other group: as root with `hab`, and as `hab` by gossip with the key that it has."""
     setting = f"changed_by_{user} = true"
     if user == "root":
-        commands = (f"echo '{setting}' | hab config apply {other.group} {version}" for other in others)
+        commands = (f"echo '{setting}' | hab config apply {_group(other.workload.pods()[0])} {version}" for other in others)
         _shell(own, pod, user, " && ".join(commands))
         return
-    environment = _shell(own, pod, user, r"tr '\0' '\1' </proc/$(cat /hab/svc/*/PID)/environ")
-    text = re.split("[\1\n]HAB_RING_KEY=", environment)[1].partition("\1")[0]
+    text = _shell(own, pod, user, 'printf %s "$HAB_RING_KEY"').partition("\n")[2]
     key = read_ring_key({"data": {"ring-key": base64.b64encode(text.encode())}})
     assert key, "the service has no key"
-    for other in others:
-        rumor = AppliedRumor(AppliedName(other.group), version, "0" * 32, encrypted=False, content=setting.encode())
-        for target in other.workload.pods():
-            push(endpoint(target.address), frame(rumor, key.material), timeout=5)
+    for target in (each for other in others for each in other.workload.pods()):
+        rumor = AppliedRumor(AppliedName(_group(target)), version, "0" * 32, encrypted=False, content=setting.encode())
+        push(endpoint(target.address), frame(rumor, key.material), timeout=5)
 
 
 def _isolation(run: Run) -> None:
@@ -128,7 +126,7 @@ def _isolation(run: Run) -> None:
         for own, pod in pods:
             _apply(own, pod, user, [other for other in services if other is not own], next(versions))
         time.sleep(_GOSSIP_SECONDS)
-        if any(f"changed_by_{user}".encode() in query_gateway(pod, "/services") for _, pod in pods):
+        if any(f"changed_by_{user}".encode() in query_gateway(pod, _config_path(pod)) for _, pod in pods):
             found[user].add(WAYS[2])
         result = Result(f"{name}/{user}", note=f"{len(found[user])} of {len(WAYS)} ways in")
         result.require(found[user] == (set(WAYS) if is_shared else set()), f"found: {sorted(found[user])}")

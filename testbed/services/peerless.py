@@ -73,6 +73,7 @@ class _Application:
 
     @classmethod
     def create(cls, run: Run) -> _Application:
+        run.share_ring()
         # Without a CPU request, the database would starve beside the tiers, which have one.
         limits = {"limits": [{"type": "Container", "defaultRequest": {"cpu": "300m"}}]}
         metadata = {"name": "requests", "namespace": run.namespace}

@@ -21,7 +21,7 @@ from testbed.services.results import Result
 from testbed.services.scenario import Run
 from testbed.services.workload import Workload, until
 
-_QUICK = "--set=controller.extraArgs={--ring-linger=2,--key-check=2%s}"
+_QUICK = "--set=controller.extraArgs={--ring-linger=1,--key-check=2%s}"
 _REPEAT_SECONDS = 5
 _DEADLINE_SECONDS = 180
 """A repeated Event is written after 30 s, and the kubelet needs up to a minute to update a mounted policy."""
@@ -29,7 +29,12 @@ _DEADLINE_SECONDS = 180
 
 def _start_workloads(run: Run, *, is_core: bool) -> Workload:
     """Start a ring with a key, and one without. The latter has a ConfigMap, a warning, and pods that never start."""
-    web = readme_deployment(run).start()
+    web = readme_deployment(run)
+    web.annotations["habitat.sh/ring"] = "default"
+    web.start()
+    for name in ("first", "second"):  # The controller copies the keys of their rings, and later removes these rings.
+        brief = run.new(WEB["healthy"], f"--name={name}", f"--group={name}", "--replicas=1").start()
+        brief.kubectl("delete", brief.reference)
     web.kubectl("create", "configmap", "settings", "--from-literal=user.toml=port = 8080")
     other = run.new(WEB["hangs"], "--name=other")
     other.annotations.pop("habitat.sh/ready-port", None)

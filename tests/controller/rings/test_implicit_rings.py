@@ -9,7 +9,6 @@ from tests.rings.leaders.groups import state
 from webhook.common.kube.errors import ApiError
 from webhook.common.names.rings import Ring
 from webhook.common.objects import implicit_rings
-from webhook.controller.core.empty_rings import IMPLICIT_RING_SECONDS
 from webhook.rings.binds.bound_services import bound_service
 from webhook.rings.core import service
 from webhook.rings.core.keys import MasterKey
@@ -17,6 +16,7 @@ from webhook.rings.core.pod_parser import ring_pod
 from webhook.rings.leaders import record
 
 WEB, DEFAULT, NAMED = (Ring("shop", name) for name in ("web", "default", "named"))
+IMPLICIT_RING_SECONDS = 6 * 3600
 COPIES = "shop/habitat-ring-key-copies"
 
 

@@ -15,8 +15,9 @@ from webhook.controller.core.context import RingContext
 from webhook.controller.core.reconciliation import Reconciliation
 from webhook.controller.core.services import ServiceReconciler
 
-IMPLICIT_RING_SECONDS = 6 * 3600.0
-"""A workload that is scaled to 0 for a while finds its Secrets again, even if the controller is down then."""
+IMPLICIT_RING_FACTOR = 72
+"""An implicit ring stays this many times as long as another, by default six hours. So a workload that is scaled to 0
+for a while finds its Secrets again, even if the controller is down then."""
 
 
 class EmptyRings:
@@ -43,12 +44,13 @@ class EmptyRings:
         ring, current = run.ring, self.services.cached(run.ring)
         if current is None or current["metadata"].get("deletionTimestamp"):
             return None
+        seconds = self.context.settings.ring_linger
         if not self.services.is_implicit(ring):
-            return None if self.services.key_revision(ring) else self.context.settings.ring_linger
+            return None if self.services.key_revision(ring) else seconds
         # The Service of the ring `default` keeps the next pods of its namespace in that ring.
         if ring.name == DEFAULT_RING or is_shared(self.context.settings.shared(), ring):
             return None
-        return None if any(not pod.finished for pod in run.pods) else IMPLICIT_RING_SECONDS
+        return None if any(not pod.finished for pod in run.pods) else IMPLICIT_RING_FACTOR * seconds
 
     def _delete(self, ring: Ring) -> None:
         """Delete the Secrets first. A ring that returns with a Secret but without its Service has an unknown key."""

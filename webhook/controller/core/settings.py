@@ -32,7 +32,8 @@ class CoreSettings:
     )
     ring_linger: float = setting(
         300.0,
-        "Seconds after which the Service of an empty ring is deleted, if pods have named it and it has no managed key.",
+        "Seconds after which the Service of an empty ring is deleted, if pods have named it and it has no managed key. "
+        "A service group's own ring is deleted with its Secrets, after 72 times as long.",
     )
     resync: float = setting(600.0, "Seconds after which every ring is reconciled, even if nothing has changed.")
     key_check: float = setting(
