@@ -96,7 +96,9 @@ def _apply(own: _Service, pod: Pod, user: str, others: list[_Service], version: 
     """Apply a setting to each other group: as root with `hab`, and as `hab` by gossip with the key that it has."""
     setting = f"changed_by_{user} = true"
     if user == "root":
-        commands = (f"echo '{setting}' | hab config apply {_group(other.workload.pods()[0])} {version}" for other in others)
+        commands = (
+            f"echo '{setting}' | hab config apply {_group(other.workload.pods()[0])} {version}" for other in others
+        )
         _shell(own, pod, user, " && ".join(commands))
         return
     text = _shell(own, pod, user, 'printf %s "$HAB_RING_KEY"').partition("\n")[2]

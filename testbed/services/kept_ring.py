@@ -42,11 +42,11 @@ def _start(run: Run) -> _Application:
     tree = tree_of(RELEASE)
     web = run.new(WEB["healthy"], "--restricted", "--replicas=1", tree=tree)
     proxy, idle = (
-        run.new(
-            PROXIES["first"], "--restricted", f"--name={name}", "--replicas=1", "--bind=backend:web.default", tree=tree
-        )
+        run.new(PROXIES["first"], "--restricted", f"--name={name}", "--replicas=1", tree=tree)
         for name in ("proxy", "idle")
     )
+    for workload in (proxy, idle):
+        workload.annotations["habitat.sh/bind"] = "backend:web.default"
     idle.spec["replicas"] = 0
     start(web, proxy, idle)
     setups = (Setup(package, volumes=True, requests_cpu=True) for package in (REDIS, POSTGRESQL))

@@ -186,3 +186,36 @@ def test_key_of_the_ring_default_is_neither_overwritten_nor_deleted(confined: Co
         message = confined.refused(*request)
         assert message.endswith(f"may create Secrets, delete those of rings, and change none; this is {operation}")
     assert confined.read(path) == before
+
+
+@pytest.mark.parametrize(
+    ("name", "labels", "is_allowed"),
+    [
+        ("habitat-ring-web-key", MANAGED, True),
+        ("habitat-ring-web--blue-gateway-token", MANAGED, True),
+        ("habitat-ring-web-key", {MANAGER: "Helm"}, False),
+        ("habitat-ring-shared.infra-key", MANAGED, False),
+        ("habitat-ring-default-gateway-token", MANAGED, False),
+        ("habitat-webhook-ring-keys", MANAGED, False),
+        ("passwords", MANAGED, False),
+    ],
+)
+def test_only_the_secrets_of_a_service_groups_ring_are_deleted(
+    confined: Confined, namespace_path: str, name: str, labels: dict[str, str], is_allowed: bool
+) -> None:
+    confined.create(f"{namespace_path}/secrets", secret(name, labels))
+    path = f"{namespace_path}/secrets/{name}"
+    if is_allowed:
+        assert confined.request("DELETE", path) == PASSED
+    else:
+        assert confined.refused("DELETE", path).endswith("this is DELETE")
+
+
+def test_copies_of_keys_are_written_but_never_turned_into_a_token(confined: Confined, namespace_path: str) -> None:
+    body = secret("habitat-ring-key-copies", immutable=None, stringData={"web": "x"})
+    secrets, path = f"{namespace_path}/secrets", f"{namespace_path}/secrets/habitat-ring-key-copies"
+    token = body | {"type": TOKEN["type"], "metadata": TOKEN["metadata"] | {"name": "habitat-ring-key-copies"}}
+    assert confined.refused("POST", secrets, token).endswith(KEY)
+    assert confined.request("POST", secrets, body) == CREATED
+    assert confined.request("PUT", path, body | {"stringData": {"redis": "y"}}) == PASSED
+    assert confined.request("DELETE", path) == PASSED

@@ -3,8 +3,9 @@
 from base64 import b64decode
 
 from tests.stored import load
-from webhook.common.names.rings import Ring
-from webhook.common.objects import applied_groups, keyless
+from webhook.common.names.rings import Ring, own_ring_name
+from webhook.common.objects import applied_groups, implicit_rings, keyless
+from webhook.controller.core import key_copies
 from webhook.controller.follow.workload import parse_workload
 from webhook.packages.images.follow_record import FollowRecord
 from webhook.rings.configuration.sources import SourceVersion
@@ -65,3 +66,25 @@ def test_leader_and_follower_labels_are_read():
         ("true", "", True, "TargetNotReady"),
         ("", "true", False, ""),
     ]
+
+
+IMPLICIT = load("controller/implicit-rings-acb1c2c2.json")
+
+
+def test_service_groups_keep_the_names_of_their_rings():
+    names = [own_ring_name(each["service"], each["group"], each["org"]) for each in IMPLICIT["names"]]
+    assert names == [each["ring"] for each in IMPLICIT["names"]]
+    assert names[:4] == ["redis", "redis--cache", "web--blue--acme", "my-app---0e86b84b266ac700"]
+
+
+def test_implicit_rings_are_told_from_named_ones():
+    pods = [ring_pod(pod) for pod in IMPLICIT["pods"]]
+    assert [(pod.ring.name, pod.has_implicit_ring) for pod in pods] == [("web--blue", True), ("default", False)]
+    assert implicit_rings.names_in(IMPLICIT["services"]) == {"web--blue"}
+    assert implicit_rings.read(IMPLICIT["configMap"]) == {"shop": {"default", "web--blue"}}
+
+
+def test_copy_of_a_ring_key_is_read():
+    key = keys.read_ring_key(IMPLICIT["copies"], "web--blue")
+    assert (key.revision, key.material.hex()[:8]) == ("web--blue.shop-20270110044633", "ed9b5447")
+    assert IMPLICIT["copies"]["metadata"]["name"] == key_copies.NAME

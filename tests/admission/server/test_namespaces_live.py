@@ -263,6 +263,7 @@ def test_serve_uses_all_of_its_permissions_and_needs_no_others(env: Environment)
     calls = audit.calls(env.directory, USER)
     used = {(verb, "namespaces") for verb in ("get", "list", "watch")} | {("create", "events"), ("patch", "events")}
     used |= {("list", "configmaps"), ("watch", "configmaps"), ("get", "statefulsets"), ("get", "pods")}
+    used |= {("list", "services"), ("watch", "services")}
     assert {(call.verb, call.resource) for call in calls} == used
     roles = env.rights.roles
     assert [(role["kind"], role["metadata"]["name"]) for role in roles] == [
