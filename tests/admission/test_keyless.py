@@ -19,3 +19,11 @@ def test_server_waits_for_the_list_for_a_minute_at_most(monkeypatch):
     assert [rings.not_ready_reason(), rings.not_ready_reason()] == [None, None]
     assert log.getvalue().count(b"new pods of such rings may wait for a key") == 1
     assert rings.current == frozenset()
+
+
+def test_server_also_waits_for_the_controller_of_its_own_version():
+    rings = KeylessRings(cast("Client", None), "habitat-webhook", "keyless", Log("info", io.BytesIO()))
+    rings._on_change(None, (frozenset({"a.shop"}), frozenset(), None))
+    assert (rings.current, bool(rings.not_ready_reason())) == ({"a.shop"}, True)
+    rings._on_change(None, (frozenset(), frozenset(), {}))
+    assert rings.not_ready_reason() is None

@@ -10,7 +10,7 @@ from testbed.processes import command_line
 from testbed.samples.pods import a_pod, patched, variable, with_redis
 from tests.admission.policy.helpers import policy
 from webhook.common.names.rings import RING, Ring, own_ring_name
-from webhook.inject.annotations.context import InjectionContext
+from webhook.inject.annotations.context import EngineSettings, InjectionContext
 from webhook.inject.engine import inject
 from webhook.rings.core import service
 from webhook.rings.core.pod_parser import ring_pod
@@ -68,6 +68,12 @@ def test_pod_that_needs_other_members_is_refused_with_the_line_to_add(pod, advic
     assert (problem.where, advice in problem.allowed, "hunter2" in str(problem)) == ("habitat.sh/ring", True, False)
 
 
+def test_pod_joins_a_ring_of_several_namespaces_only_if_it_names_that():
+    context = InjectionContext("shop", settings=EngineSettings(shared_rings=frozenset({"redis.shop:other", "redis.shop:shop"})))
+    assert "add `habitat.sh/ring: redis` to share its secrets" in inject(a_pod(), context).message()
+    assert ring_of(a_pod(with_redis(ring="redis")), context) == ("redis", False)
+
+
 def test_only_a_pod_that_names_no_ring_waits_while_the_rings_are_unknown():
     unknown = InjectionContext("shop", implicit_rings=None)
     assert "it is not known which rings namespace shop uses" in inject(a_pod(), unknown).message()
@@ -87,8 +93,9 @@ def test_pod_from_a_backup_stays_in_its_ring_but_another_copy_does_not(before, n
     ("rule", "expected"),
     [
         ("deny: {ring: [default]}", "redis"),
-        ("allow: {ring: [default, 'team-*']}", "default"),
-        ("deny: {ring: [redis]}", "default"),
+        ("allow: {ring: [default, 'team-*']}", None),
+        ("deny: {ring: [redis]}", None),
+        ("allow: {ring: [default]}, defaults: {ring: default}", "default"),
         ("allow: {ring: ['team-*']}", None),
         ("require: [ring]", None),
     ],

@@ -17,7 +17,7 @@ from webhook.common.runtime.log import Log
 MAX_WAIT_SECONDS = 60.0
 """How long a new server waits for the list. Pod creation must not depend on the controller for longer."""
 
-type _Lists = tuple[frozenset[str] | None, frozenset[str], Mapping[str, frozenset[str]]]
+type _Lists = tuple[frozenset[str] | None, frozenset[str], Mapping[str, frozenset[str]] | None]
 
 
 class KeylessRings:
@@ -66,4 +66,5 @@ class KeylessRings:
 
     def _on_change(self, _old: _Lists | None, new: _Lists | None) -> None:
         if new is not None and new[0] is not None:
-            self.current, self.applied_groups, self.implicit_rings, self._ready = new[0], new[1], new[2], True
+            self.current, self.applied_groups, self.implicit_rings = new[0], new[1], new[2] or {}
+            self._ready |= new[2] is not None  # During an upgrade, the new controller adds that list.

@@ -24,7 +24,7 @@ from testbed.samples.reviews import SERVICE, encode_json, pod, review
 from tests.admission.server.audited import USER, Audited
 from tests.admission.stateful_sets import OWNER, deletion_review
 from tests.support.outages import kills_server
-from webhook.common.objects import keyless
+from webhook.common.objects import implicit_rings, keyless
 from webhook.inject.patch import apply
 
 NEW_NAMESPACES = 20
@@ -70,7 +70,8 @@ def as_in_pod(directory: Path, pod: InPod, *flags: str) -> Iterator[WebhookServe
 
 def list_keyless(cluster: RunningControlPlane, *rings: str) -> None:
     """Write the list of rings without a key, as the controller does."""
-    body = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": KEYLESS}, "data": keyless.data(rings)}
+    data = keyless.data(rings) | implicit_rings.data(())
+    body = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": KEYLESS}, "data": data}
     assert cluster.request("PUT", LIST, body)[0] == 200
 
 

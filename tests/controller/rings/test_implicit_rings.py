@@ -60,6 +60,13 @@ def test_group_keeps_its_own_ring_only_if_it_had_that_before_the_ring_default(ha
     assert seen_by_webhook(harness)[1] == {"default", "web"}
 
 
+def test_leftover_service_does_not_take_a_group_out_of_the_ring_default(harness):
+    settle(harness, pod())
+    settle(harness, pod("after-rollback-0", "default"))
+    settle(harness, ring=WEB)
+    assert seen_by_webhook(harness)[1] == {"default"}
+
+
 def test_ring_default_is_listed_while_its_service_is_refused(harness):
     harness.api.refusals["create"] = ApiError(403, "Forbidden", "exceeded quota")
     settle(harness, pod("web-0", "default"))
@@ -84,11 +91,17 @@ def test_implicit_ring_goes_away_with_its_secrets_and_can_start_again(harness, c
     assert (objects(harness), harness.reconciler.keys.material(WEB)) == (names, key)
 
 
-@pytest.mark.parametrize("reason", ["default", "default without a key", "named", "key in use", "claim"])
+@pytest.mark.parametrize(
+    "reason", ["default", "default without a key", "named", "key in use", "token in use", "foreign key", "claim"]
+)
 def test_other_empty_rings_stay(harness, clock, reason):
     first = {"default": pod("a", "default"), "named": pod(ring="web")}.get(reason, pod())
     first = pod("a", "default", ring_key="none") if reason == "default without a key" else first
+    if reason == "foreign key":
+        harness.api.objects["secrets"]["shop/habitat-ring-web-key"] = {"metadata": {"name": "habitat-ring-web-key"}}
     settle(harness, first)
+    if reason == "token in use":
+        harness.controller._on_pod(None, pod("b", service="b", gateway_auth_secret="habitat-ring-web-gateway-token"))
     if reason == "key in use":
         harness.controller._on_pod(None, pod("b", peer="10.0.0.1", ring_key="habitat-ring-web-key"))
     if reason == "claim":

@@ -101,3 +101,9 @@ def test_claim_that_another_ring_has_taken_over_keeps_no_ring(api, own, other, g
     successor = service.with_annotation(service.desired_service(other), service.LEADER_RECORDS, text)
     api.put("services", f"{other.namespace}/{other.service}", successor)
     assert ("deleted Service shop/habitat-ring-pr-1" in api.run("ring", "prune", "-A", "pr-1").stdout) == is_pruned
+
+
+def test_ring_that_a_namespace_keeps_is_pruned_only_by_its_name(api: FakeApiServer) -> None:
+    api.put("services", "shop/habitat-ring-default", service.desired_service(Ring("shop", "default")))
+    assert "kept ring default.shop: workloads that name no ring return to it" in api.run("ring", "prune").stdout
+    assert api.run("ring", "prune", "default").stdout == "deleted Service shop/habitat-ring-default\n"

@@ -2,13 +2,16 @@
 
 import pytest
 
+from testbed.samples.ring_pods import injected_pod, stored
 from tests.rings.binds.application import CLUSTER_IP, SWEEP_SECONDS, Application
 from tests.rings.binds.test_service_binds import BIND, SECRET, only
 from webhook.common.names.rings import Ring
+from webhook.rings.binds.bound_services import bound_service
 from webhook.rings.binds.neighbors import Neighbors
+from webhook.rings.core.pod_parser import ring_pod
 from webhook.rings.rounds.runner import RoundRunner
 
-PROXY, WEB, GREEN, SHARED = (Ring("shop", name) for name in ("proxy", "web", "green", "shared"))
+PROXY, WEB, GREEN, SHARED, KEPT = (Ring("shop", name) for name in ("proxy", "web", "green", "shared", "default"))
 PROVIDER, CONSUMER = {"ring": WEB, "key": bytes(32)}, {"ring": PROXY, "key": b"\1" * 32}
 
 
@@ -27,7 +30,7 @@ class SeparateRings(Application):
         )
         self.runner = {
             ring: RoundRunner(self.client, allowed=lambda: not self.is_standby, neighbors=self.neighbors)
-            for ring in (PROXY, SHARED, WEB, GREEN)
+            for ring in (PROXY, SHARED, KEPT, WEB, GREEN)
         }
         self._due = 0.0
 
@@ -88,11 +91,18 @@ def test_standby_gives_a_restarted_consumer_its_exports():
     "consumer",
     [
         {"ring": SHARED},
+        {"ring": KEPT, "has_implicit_ring": True},
         {"key": None},
         {"namespace": "other", "bind": f"{BIND}.shop:80"},
         {"bind": "backend:service/db"},
     ],
-    ids=["in a shared ring", "without a key", "in another namespace", "with a bind to another Service"],
+    ids=[
+        "in a shared ring",
+        "in the ring of its namespace",
+        "without a key",
+        "in another namespace",
+        "with a bind to another Service",
+    ],
 )
 def test_no_other_consumer_gets_the_exports(consumer):
     application, address = started(**consumer)
@@ -100,3 +110,21 @@ def test_no_other_consumer_gets_the_exports(consumer):
     entitled = application.consumer(BIND, **CONSUMER | {"ring": GREEN})
     application.run(15)
     assert (application.first(address)[1], application.first(entitled)[1]["password"]) == ({"port": 80}, "one")
+
+
+@pytest.mark.parametrize(
+    ("provider", "consumer", "selector", "is_passed"),
+    [
+        ({}, {}, {"habitat.sh/service": "web"}, True),
+        ({}, {"gateway_auth": "none"}, {"habitat.sh/service": "web"}, False),
+        ({"gateway_auth": "none"}, {"gateway_auth": "none"}, {"habitat.sh/service": "web"}, True),
+        ({}, {}, {"habitat.sh/leader": "true"}, False),
+        ({"topology": "leader"}, {}, {"habitat.sh/leader": "true"}, True),
+    ],
+)
+def test_exports_reach_no_open_gateway_and_come_from_no_bystander(provider, consumer, selector, is_passed):
+    web = ring_pod(stored(injected_pod("web-0", ring="web", **provider)))
+    proxy = ring_pod(stored(injected_pod("proxy-0", ring="proxy", bind=BIND, **consumer)))
+    spec = {"clusterIP": CLUSTER_IP, "selector": selector, "ports": [{"port": 80}]}
+    service = bound_service({"metadata": {"namespace": "shop", "name": "web"}, "spec": spec})
+    assert Neighbors(pods_in=lambda _: [web, proxy]).providers(proxy, service) == [web] * is_passed

@@ -45,8 +45,10 @@ def data(rings: Iterable[Ring]) -> dict[str, str]:
     return {_KEY: "".join(f"{ring}\n" for ring in ordered[:MAX_RINGS])}
 
 
-def read(config_map: Mapping[str, Any]) -> Mapping[str, frozenset[str]]:
-    """Return the names of the listed rings, by namespace."""
+def read(config_map: Mapping[str, Any]) -> Mapping[str, frozenset[str]] | None:
+    """Return the names of the listed rings, by namespace, or None if no controller has written the list."""
+    if _KEY not in mapping(config_map, "data"):
+        return None
     names = defaultdict(set)
     for entry in string(mapping(config_map, "data"), _KEY).split():
         name, _, namespace = entry.partition(".")

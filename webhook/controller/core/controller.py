@@ -15,7 +15,7 @@ from webhook.common.kube.events import Recorder
 from webhook.common.kube.informer import Informer
 from webhook.common.kube.queue import WorkQueue
 from webhook.common.kube.scope import ScopedInformer, collection_paths
-from webhook.common.names.rings import DEFAULT_RING, Ring
+from webhook.common.names.rings import DEFAULT_RING, Ring, own_ring_of
 from webhook.common.runtime.log import Log, format_stack
 from webhook.controller.core.context import RingContext
 from webhook.controller.core.feature import Feature
@@ -169,8 +169,13 @@ class RingController:
         return not ring.is_placeholder and runs_without_key(ring, pods, self.reconciler.services.cached(ring))
 
     def _is_implicit(self, ring: Ring) -> bool:
+        """Return whether the webhook should choose a ring. A Service can outlast its group's move to `default`."""
         services = self.reconciler.services
-        return services.keeps_default_ring(ring.namespace) if ring.name == DEFAULT_RING else services.is_implicit(ring)
+        if ring.name == DEFAULT_RING:
+            return services.keeps_default_ring(ring.namespace)
+        elsewhere = () if self._index.size(ring) else self._index.pods(Ring(ring.namespace, DEFAULT_RING))
+        has_moved = any(pod.has_implicit_ring and own_ring_of(pod.service_group) == ring.name for pod in elsewhere)
+        return services.is_implicit(ring) and not has_moved
 
     def _on_pod(self, old: RingPod | None, new: RingPod | None) -> None:
         rings: set[Ring] = set()

@@ -14,6 +14,7 @@ from webhook.controller.core import secrets
 from webhook.controller.core.context import RingContext
 from webhook.controller.core.reconciliation import Reconciliation
 from webhook.controller.core.services import ServiceReconciler
+from webhook.rings.core.keys import unknown_revision
 
 IMPLICIT_RING_FACTOR = 72
 """An implicit ring stays this many times as long as another, by default six hours. So a workload that is scaled to 0
@@ -50,14 +51,16 @@ class EmptyRings:
         # The Service of the ring `default` keeps the next pods of its namespace in that ring.
         if ring.name == DEFAULT_RING or is_shared(self.context.settings.shared(), ring):
             return None
+        if self.services.key_revision(ring) == unknown_revision(ring):
+            return None  # A user may have created its Secret.
         return None if any(not pod.finished for pod in run.pods) else IMPLICIT_RING_FACTOR * seconds
 
     def _delete(self, ring: Ring) -> None:
         """Delete the Secrets first. A ring that returns with a Secret but without its Service has an unknown key."""
         if self.services.is_implicit(ring):
             key, token = ring.key_secret_in(ring.namespace), ring.token_secret_in(ring.namespace)
-            if self.context.index.using("ring key", ring.namespace, key):
-                return  # A pod outside the ring names this Secret as its own key.
+            if any(self.context.index.using("key or token", ring.namespace, name) for name in (key, token)):
+                return  # A pod outside the ring names the Secret as its own.
             for name in (key, token):
                 self.context.check_leading()
                 none_on_status(partial(self.context.client.delete, path_to(secrets.path(ring.namespace), name)), 404)

@@ -155,7 +155,7 @@ class PodIndex:
         return [pod for pod in pods if pod.ring and self.admits(pod.ring, pod.namespace)]
 
     def using(self, kind: str, namespace: str, name: str) -> set[Ring]:
-        """Return the rings with a pod that uses this "ConfigMap", "Secret", "Service", or foreign "ring key"."""
+        """Return the rings with a pod that uses this "ConfigMap", "Secret", "Service", or foreign "key or token"."""
         with self._lock:
             return {self.ring_of(self._pods[uid]) for uid in self._uids_by_key.get((kind, namespace, name), ())}
 
@@ -168,5 +168,7 @@ def _lookup_keys(pod: RingPod) -> list[_Key]:
     keys += {("Service", bind.namespace, bind.service) for bind in pod.service_binds}
     keys += [("pods", pod.namespace), ("consumers", pod.namespace)] if pod.service_binds else [("pods", pod.namespace)]
     if pod.key.secret and not (pod.ring and pod.key.secret == pod.ring.key_secret_in(pod.namespace)):
-        keys.append(("ring key", pod.namespace, pod.key.secret))
+        keys.append(("key or token", pod.namespace, pod.key.secret))
+    if pod.gateway.own_secret and pod.gateway.own_secret != pod.key.secret:
+        keys.append(("key or token", pod.namespace, pod.gateway.own_secret))
     return [*keys, ("workload", *pod.workload)] if pod.has_leader_topology or pod.keeps_data else keys

@@ -1,6 +1,6 @@
 """Remove the Service and the Secrets of rings without pods, for `habitat-webhook ring prune`.
 
-The controller cannot do this. It may not delete Secrets, and it keeps the Service that says which key a Secret has.
+The controller removes only the implicit rings of service groups, and only after hours.
 """
 
 from collections import defaultdict
@@ -13,7 +13,8 @@ from typing import Any
 from webhook.common.kube.client import Client
 from webhook.common.kube.errors import ApiError, none_on_status
 from webhook.common.kube.paths import path_to
-from webhook.common.names.rings import Ring, is_shared, rings_shared_with
+from webhook.common.names.rings import DEFAULT_RING, Ring, is_shared, rings_shared_with
+from webhook.common.objects import implicit_rings
 from webhook.common.objects.raw import annotations_of, mapping
 from webhook.common.objects.secrets import secret_names
 from webhook.common.text import join_names
@@ -72,12 +73,14 @@ def find_ring_objects(client: Client, namespace: str) -> dict[Ring, list[RingObj
     return dict(sorted(found.items()))
 
 
-def prune_ring(client: Client, ring: Ring, objects: list[RingObject], scope: Scope, *, dry_run: bool) -> PruneResult:
+def prune_ring(
+    client: Client, ring: Ring, objects: list[RingObject], scope: Scope, *, is_named: bool, dry_run: bool
+) -> PruneResult:
     """Delete the objects of a ring unless it is in use. That is checked again before each deletion."""
     result = PruneResult()
     try:
         for item in objects:
-            result.obstacle = next(_obstacles(client, ring, objects, scope), "")
+            result.obstacle = next(_obstacles(client, ring, objects, scope, is_named=is_named), "")
             if result.obstacle:
                 break
             if not dry_run:
@@ -98,7 +101,7 @@ def _ring_of_secret(metadata: dict[str, Any]) -> Ring | None:
     return None
 
 
-def _obstacles(client: Client, ring: Ring, objects: list[RingObject], scope: Scope) -> Iterator[str]:
+def _obstacles(client: Client, ring: Ring, objects: list[RingObject], scope: Scope, *, is_named: bool) -> Iterator[str]:
     """Yield the reasons to keep a ring. Raise ApiError, because anything that cannot be read may be a reason."""
     if _has_pods(client, ring.namespace, ring.name):
         yield "it has pods"
@@ -106,7 +109,10 @@ def _obstacles(client: Client, ring: Ring, objects: list[RingObject], scope: Sco
         yield "it has pods in other namespaces"
     yield from _users_of_secrets(client, objects)
     path = path_to("/api/v1/namespaces", ring.namespace, "services", ring.service)
-    text = annotations_of(none_on_status(lambda: client.get(path), 404) or {}).get(service.LEADER_RECORDS, "")
+    current = none_on_status(lambda: client.get(path), 404) or {}
+    if ring.name == DEFAULT_RING and current and implicit_rings.is_implicit(ring, current) and not is_named:
+        yield f"workloads that name no ring return to it; to give each its own, pass the name {ring}"
+    text = annotations_of(current).get(service.LEADER_RECORDS, "")
     if not record.is_readable(text):
         yield "this version cannot read its record of who has the data"
     times = _recorded_claims(record.from_text(text).values())

@@ -5,7 +5,7 @@ already share the ring `default` keeps it, because a member that moves to anothe
 """
 
 from webhook.common.names.keys import PREFIX
-from webhook.common.names.rings import DEFAULT_RING, own_ring_name, own_ring_of
+from webhook.common.names.rings import DEFAULT_RING, Ring, is_shared, own_ring_name, own_ring_of
 from webhook.inject.annotations.binds import ServiceBind
 from webhook.inject.annotations.container import ContainerSettings
 from webhook.inject.annotations.context import InjectionContext
@@ -24,10 +24,12 @@ def implicit_ring(
         advice = "the webhook soon knows that; for `inject`, add the Service of the workload's ring to the input"
         collector.add_problem(_KEY, what, advice)
         return DEFAULT_RING
-    own, forbids = own_ring_name(service, options.group, options.org), context.rules.forbids
-    is_kept = DEFAULT_RING in context.implicit_rings and own not in context.implicit_rings
-    if is_kept or (forbids("ring", own) and not forbids("ring", DEFAULT_RING)):
+    own = own_ring_name(service, options.group, options.org)
+    if DEFAULT_RING in context.implicit_rings and own not in context.implicit_rings:
         return DEFAULT_RING
+    if is_shared(context.settings.shared_rings or (), Ring(context.namespace, own)):
+        what = f"it is not set, and the ring {own} of the pod's service group is shared with other namespaces"
+        collector.add_problem(_KEY, what, f"add `{_KEY}: {own}` to share its secrets with them, or name another ring")
     _check_binds(own, options, container, collector)
     if options.discovery == "dns":
         what = "it is not set, so the pod has a ring of its own, in which discovery dns finds no member to join"

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from webhook.common.names.rings import Ring
+from webhook.common.names.rings import DEFAULT_RING, Ring
 from webhook.rings.binds.backends import Exporter
 from webhook.rings.binds.bound_services import BoundService, FindService
 from webhook.rings.core.pods import RingPod
@@ -43,7 +43,7 @@ class Neighbors:
         """Return the pods of other rings whose exports a consumer of a Service may get."""
         if service.namespace != consumer.namespace:
             return []
-        behind = (pod for pod in self.pods_in(service.namespace) if service.may_lead_to(pod.namespace, pod.selectable))
+        behind = (pod for pod in self.pods_in(service.namespace) if _is_behind(service, pod))
         return [pod for pod in behind if self._may_pass(pod, consumer)]
 
     def exporters(self, providers: Sequence[RingPod]) -> list[Exporter]:
@@ -63,7 +63,7 @@ class Neighbors:
         for namespace in {pod.namespace for pod in pods}:
             for name, consumers in self._by_service(namespace).items():
                 service = self.find_service(namespace, name)
-                for pod in (pod for pod in pods if service and service.may_lead_to(pod.namespace, pod.selectable)):
+                for pod in (pod for pod in pods if service and _is_behind(service, pod)):
                     if found := {each.ring for each in consumers if each.ring and self._may_pass(pod, each)}:
                         rings.setdefault(pod.uid, set()).update(found)
         return rings
@@ -96,7 +96,16 @@ class Neighbors:
         return consumers
 
     def _may_pass(self, provider: RingPod, consumer: RingPod) -> bool:
-        """Keep exports from a consumer that would gossip them to another namespace, or without a key."""
+        """Keep exports from a consumer that would show them to pods which its author has not chosen."""
         if consumer.ring is None or consumer.ring == provider.ring or self.is_shared(consumer.ring):
             return False
-        return consumer.key.present or not provider.key.present
+        if consumer.ring.name == DEFAULT_RING and consumer.has_implicit_ring:
+            return False
+        is_open = not (consumer.gateway.has_token or consumer.gateway.is_restricted)
+        return (consumer.key.present or not provider.key.present) and not (is_open and provider.gateway.has_token)
+
+
+def _is_behind(service: BoundService, pod: RingPod) -> bool:
+    """Only a member of a leader group can get a role later, for which the Service may ask."""
+    can_match = pod.has_leader_topology or service.selects(pod.namespace, pod.selectable)
+    return can_match and service.may_lead_to(pod.namespace, pod.selectable)

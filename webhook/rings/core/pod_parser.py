@@ -256,6 +256,7 @@ def _gateway(
 ) -> Gateway:
     token = _find_by_name(reversed(sequence(container, "env")), GATEWAY_TOKEN_VARIABLE)
     token_secret = mapping(mapping(token, "valueFrom"), "secretKeyRef").get("name")
+    is_managed = ring is not None and token_secret == ring.token_secret_in(_text(metadata, "namespace"))
     flags = _flags(container)
     return Gateway(
         hostname=_hostname(metadata, spec),
@@ -264,7 +265,8 @@ def _gateway(
         tls="--certs" in flags,
         is_restricted=not flags.isdisjoint(UNPROBED_FLAGS),
         has_token=bool(token.get("value") or token.get("valueFrom")),
-        managed_token=ring is not None and token_secret == ring.token_secret_in(_text(metadata, "namespace")),
+        managed_token=is_managed,
+        own_secret="" if is_managed else _bounded_name(token_secret),
     )
 
 

@@ -101,6 +101,8 @@ class Gateway:
     """Whether the container's variables give it a token, either the managed one or the user's own."""
     managed_token: bool = False
     """Whether that token comes from the Secret that the controller creates for the pod's ring and namespace."""
+    own_secret: str = ""
+    """The Secret with the token, if it is another one."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -36,6 +36,7 @@ def prune(name: str, *, dry_run: bool, **options: Any) -> None:
 
     A ring stays while it has a pod, while any pod uses one of its Secrets, or while it has the latest record of the
     data on a PersistentVolumeClaim. If the ring gets pods again, the controller creates its Service and Secrets again.
+    If workloads that name no ring share the ring default, it is deleted only by its name.
 
     RING is the name of a ring, or name.namespace. Without it, all rings of the namespace are examined. The command
     looks for their pods in all namespaces, unless --shared-rings is given and does not list the ring.
@@ -49,7 +50,7 @@ def prune(name: str, *, dry_run: bool, **options: Any) -> None:
             cluster.access.require_namespace()
             echo("nothing to delete", err=False)
         for each in selected:
-            result = prune_ring(cluster.client, each, found[each], cluster.scope, dry_run=dry_run)
+            result = prune_ring(cluster.client, each, found[each], cluster.scope, is_named=bool(name), dry_run=dry_run)
             lines = [f"{'would delete' if dry_run else 'deleted'} {item}" for item in result.deleted]
             for line in (*lines, *([f"kept ring {each}: {result.obstacle}"] if result.obstacle else [])):
                 echo(escape_controls(line), err=False)
