@@ -49,7 +49,7 @@ def _start(run: Run) -> _Application:
         workload.annotations["habitat.sh/bind"] = "backend:web.default"
     idle.spec["replicas"] = 0
     start(web, proxy, idle)
-    setups = (Setup(package, volumes=True, requests_cpu=True) for package in (REDIS, POSTGRESQL))
+    setups = (Setup(package, volumes=True, resources={"requests": {"cpu": "100m"}}) for package in (REDIS, POSTGRESQL))
     groups = [Group.create(run, setup, tree) for setup in setups]
     # Group.create has enforced Pod Security for PostgreSQL, which the next pods of Redis would not meet.
     web.kubectl("label", "namespace", run.namespace, "pod-security.kubernetes.io/enforce-")
