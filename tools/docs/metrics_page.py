@@ -92,9 +92,9 @@ def page() -> str:
     parts.append("\n## All roles\n\n")
     parts.extend(_table(common.values()))
     parts.append(
-        "\n`process_*` and `python_info` are standard metrics of Python processes. With several workers, "
-        "`serve` has only `process_cpu_seconds_total` and `process_resident_memory_bytes`, as sums of its workers. "
-        "Memory that they share counts in each.\n"
+        "\n`process_*` and `python_info` are standard metrics of Python processes. With several workers of "
+        "`serve`, counters and `process_resident_memory_bytes` are sums, which can lag by a second. "
+        "Memory that the workers share counts in each.\n"
     )
     return "".join([*parts, ENDING])
 

@@ -18,17 +18,22 @@ class LoadedPolicy:
     `loaded` is called after a policy was read, and `refused` with the problems of an invalid file. Both may be called
     from another thread.
 
-    `current` is None until a policy was read. `fault` says why the present file is not in force, or is "" if it is.
+    `error` says why the present file is not in force, or is "" if it is.
     """
 
     def __init__(self, path: Path, *, loaded: Callable[[Policy], None], refused: Callable[[str], None]) -> None:
         self.path = path
-        self.current: Policy | None = None
+        self._current: Policy | None = None
         self.error = "it has not been read yet"
         self._loaded, self._refused = loaded, refused
         self._file_identity: FileIdentity | None = None
         self._last_stat_error = ""
         self._reader: threading.Thread | None = None
+
+    @property
+    def current(self) -> Policy | None:
+        """The policy in force, or None until one was read."""
+        return self._current
 
     def reload(self) -> None:
         """Read the file if it has changed. This takes a stat call; a changed file is read in another thread."""
@@ -61,7 +66,7 @@ class LoadedPolicy:
 
     def _read(self) -> None:
         try:
-            policy = Policy.load(self.path)
+            self._adopt(Policy.load(self.path))
         except OSError as error:
             self._file_identity = None  # Try again, because the cause can pass, such as a lack of file descriptors.
             if (reason := f"{self.path}: {error.strerror}") != self.error:
@@ -70,9 +75,10 @@ class LoadedPolicy:
             self._refuse(str(error))
         except Exception as error:  # noqa: BLE001 - a thread has no caller that could report a bug
             self._refuse(f"{self.path}: habitat-webhook could not read it, please report that: {error!r:.200}")
-        else:
-            self.current, self.error = policy, ""
-            self._loaded(policy)
+
+    def _adopt(self, policy: Policy) -> None:
+        self._current, self.error = policy, ""
+        self._loaded(policy)
 
     def _refuse(self, reason: str) -> None:
         self.error = reason

@@ -4,7 +4,7 @@ import math
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Literal
 
-from prometheus_client import Counter, Gauge, Histogram
+from prometheus_client import Counter, Gauge, Histogram, generate_latest
 
 from webhook.admission.decision import Decision
 from webhook.admission.lookups import LOOKUP_RESULTS, LookupResult
@@ -13,6 +13,7 @@ from webhook.common.findings.apply_warnings import ApplyWarning
 from webhook.common.findings.links import reference_link
 from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.runtime.metrics import MetricsRegistry
+from webhook.common.runtime.worker_totals import WorkerTotals
 from webhook.inject.annotations.demands import Action
 from webhook.inject.reasons import Reason
 
@@ -46,8 +47,9 @@ _DURATION_BUCKETS = (0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025,
 class ServeMetrics:
     """The metrics of all workers."""
 
-    def __init__(self) -> None:
+    def __init__(self, workers: int = 1) -> None:
         self.exposition = registry = MetricsRegistry()
+        self.totals = WorkerTotals(registry.registry, registry.sums, workers) if workers > 1 else None
         self._declare_review_metrics(registry)
         self._declare_namespace_metrics(registry)
         self._declare_policy_metrics(registry)
@@ -165,9 +167,10 @@ class ServeMetrics:
         """Publish the gauges of this worker, also for scrapes that another one serves. Call this once a second."""
         for gauge, read_value in self._sources.items():
             gauge.set(read_value())
-        self.exposition.refresh()
+        if self.totals:
+            self.totals.publish()
 
     def text(self) -> bytes:
         """Return the metrics in Prometheus' text format."""
         self.refresh()
-        return self.exposition.text()
+        return generate_latest(self.totals or self.exposition.registry)

@@ -2,13 +2,13 @@
 
 import contextlib
 import gc
+import itertools
 import os
 import signal
 from typing import Any
 from wsgiref.types import WSGIApplication
 
 from gunicorn.app.base import BaseApplication
-from prometheus_client.multiprocess import mark_process_dead
 
 from webhook.admission.server.service import WebhookService
 from webhook.admission.server.settings import ServeSettings
@@ -35,7 +35,7 @@ class Server(BaseApplication):  # type: ignore[misc]  # gunicorn ships no types
     def __init__(self, settings: ServeSettings) -> None:
         self.service = WebhookService(settings)
         self._settings = settings
-        self._workers: set[EventLoopWorker] = set()
+        self._slots: dict[EventLoopWorker, int] = {}  # Each worker has the lowest number that was free.
         super().__init__()
 
     def load_config(self) -> None:
@@ -50,9 +50,9 @@ class Server(BaseApplication):  # type: ignore[misc]  # gunicorn ships no types
             "worker_tmp_dir": memory_folder(),  # A slow disk could stall the heartbeat file.
             "logconfig_dict": _logging_config(settings.log_level),
             "when_ready": self._when_ready,
-            "pre_fork": lambda _arbiter, worker: self._workers.add(worker),
-            "post_fork": lambda _arbiter, _worker: tune_for_serving(),
-            "child_exit": self._child_exit,
+            "pre_fork": self._pre_fork,
+            "post_fork": self._post_fork,
+            "child_exit": lambda _arbiter, worker: self._slots.pop(worker),
         }.items():
             self.cfg.set(name, value)
 
@@ -71,15 +71,18 @@ class Server(BaseApplication):  # type: ignore[misc]  # gunicorn ships no types
     def _forward_hangup(self, _number: int, _frame: object) -> None:
         """Toggle debug logging in the running workers, and in those that are forked later."""
         self.service.log.toggle_debug()
-        for worker in self._workers:
+        for worker in self._slots:
             if isinstance(worker.pid, int):  # It is a placeholder until the fork has returned.
                 with contextlib.suppress(ProcessLookupError):
                     os.kill(worker.pid, signal.SIGHUP)
 
-    def _child_exit(self, _arbiter: object, worker: EventLoopWorker) -> None:
-        self._workers.remove(worker)
-        if self._settings.worker_count() > 1:
-            mark_process_dead(worker.pid)  # type: ignore[no-untyped-call]
+    def _pre_fork(self, _arbiter: object, worker: EventLoopWorker) -> None:
+        self._slots[worker] = next(number for number in itertools.count() if number not in self._slots.values())
+
+    def _post_fork(self, _arbiter: object, worker: EventLoopWorker) -> None:
+        tune_for_serving()
+        if totals := self.service.metrics.totals:
+            totals.take_slot(self._slots[worker])
 
 
 def _logging_config(log_level: str) -> dict[str, Any]:

@@ -56,7 +56,7 @@ class WebhookService:
         self.shutdown_delay = settings.shutdown_delay
         self.drain_timeout = settings.drain_timeout
         self.log = Log(settings.log_level)
-        self.metrics, self._policy_generations = ServeMetrics(), count(1)
+        self.metrics, self._policy_generations = ServeMetrics(settings.worker_count()), count(1)
         self._readiness: dict[str, Probe] = {}
         self.certificate = Certificate(
             settings.tls_cert,
@@ -120,9 +120,9 @@ class WebhookService:
         if not self.settings.policy:
             return None
         # This is imported here to save memory, because most installations have no policy.
-        from webhook.admission.policy.loaded import LoadedPolicy
+        from webhook.admission.server.shared_policy import SharedPolicy
 
-        policy = LoadedPolicy(
+        policy = SharedPolicy(
             Path(self.settings.policy), loaded=self._on_policy_loaded, refused=self._on_policy_refused
         )
         policy.read()

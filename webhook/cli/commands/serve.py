@@ -8,7 +8,6 @@ from webhook.admission.server.settings import ServeSettings
 from webhook.cli.options.settings import build_settings, settings_options
 from webhook.common.runtime.errors import CommandError
 from webhook.common.runtime.platform import refuse_windows
-from webhook.common.runtime.process import share_metrics
 
 
 @click.command()
@@ -25,8 +24,6 @@ def serve(**values: Any) -> None:
     """
     refuse_windows("serve")
     settings = build_settings(ServeSettings, values)
-    if settings.worker_count() > 1:
-        share_metrics()
     from webhook.admission.server.run import Server
     from webhook.common.kube.errors import ConfigError
 

@@ -4,14 +4,9 @@ Declaring a metric creates it, so a process exposes exactly what is declared. do
 rules and the dashboard are checked against these declarations.
 """
 
-import contextlib
 import itertools
-import os
-import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from mmap import PAGESIZE
-from pathlib import Path
 from typing import Any, Literal
 
 from prometheus_client import (
@@ -25,7 +20,6 @@ from prometheus_client import (
     generate_latest,
 )
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily
-from prometheus_client.multiprocess import MultiProcessCollector
 from prometheus_client.registry import Collector
 
 from webhook import __version__
@@ -76,45 +70,18 @@ class ComputedMetrics(Collector):
         return families.values()
 
 
-class _UsageOfWorkers:
-    """The memory and the CPU time of all workers, under the names that the metrics of a single process have."""
-
-    def __init__(self) -> None:
-        self._cpu = Counter("process_cpu_seconds", "CPU time of all workers in seconds.", registry=None)
-        self._memory = Gauge(
-            "process_resident_memory_bytes",
-            "Resident memory of all workers.",
-            registry=None,
-            multiprocess_mode="livesum",
-        )
-        self._counted_seconds = 0.0
-
-    def refresh(self) -> None:
-        """Publish the share of this process. Call this only in workers, whose CPU time starts at 0."""
-        seconds = time.process_time()
-        self._cpu.inc(max(0.0, seconds - self._counted_seconds))
-        self._counted_seconds = seconds
-        with contextlib.suppress(FileNotFoundError):  # Only Linux has it.
-            self._memory.set(int(Path("/proc/self/statm").read_bytes().split()[1]) * PAGESIZE)
-
-
 class MetricsRegistry:
     """The metrics of a command. Every name gets PREFIX.
 
     If all values of a metric's labels are listed, all of its series exist from the start.
-
-    Several workers share their metrics through the files of prometheus_client's multiprocess mode. Counters,
-    histograms, and sums are then totals of all workers, and a gauge has the value that any of them has set last.
     """
 
     def __init__(self) -> None:
         disable_created_metrics()  # type: ignore[no-untyped-call]
         self.registry = CollectorRegistry()
-        self._usage = _UsageOfWorkers() if os.environ.get("PROMETHEUS_MULTIPROC_DIR") else None
-        if self._usage:
-            MultiProcessCollector(self.registry)  # type: ignore[no-untyped-call]
-        else:
-            ProcessCollector(registry=self.registry)
+        self.sums = {"process_resident_memory_bytes"}
+        """The gauges whose values of several workers are added."""
+        ProcessCollector(registry=self.registry)
         PlatformCollector(registry=self.registry)
         self.declared: dict[str, Metric] = {}
         build_labels = {"version": "the running version", "commit": "the commit that it was built from"}
@@ -131,14 +98,12 @@ class MetricsRegistry:
         return self._declare(Counter, Metric(f"{PREFIX}{name}_total", "counter", doc, labels))
 
     def gauge(self, name: str, doc: str, **labels: LabelValues) -> Gauge:
-        gauge = self._declare(Gauge, Metric(PREFIX + name, "gauge", doc, labels), multiprocess_mode="livemostrecent")
-        if not labels:
-            gauge.set(0)  # The multiprocess mode omits a gauge that was never set.
-        return gauge
+        return self._declare(Gauge, Metric(PREFIX + name, "gauge", doc, labels))
 
     def sum(self, name: str, doc: str) -> Gauge:
         """Declare a gauge whose value is the sum of the values that the workers set."""
-        return self._declare(Gauge, Metric(PREFIX + name, "gauge", doc, {}), multiprocess_mode="livesum")
+        self.sums.add(PREFIX + name)
+        return self.gauge(name, doc)
 
     def histogram(self, name: str, doc: str, buckets: tuple[float, ...], **labels: LabelValues) -> Histogram:
         """Declare a histogram. The buckets do not include +Inf."""
@@ -150,19 +115,13 @@ class MetricsRegistry:
         self.registry.register(collector := ComputedMetrics(metrics))
         return collector
 
-    def refresh(self) -> None:
-        """Publish the memory and the CPU time of this worker, if there are several."""
-        if self._usage:
-            self._usage.refresh()
-
     def text(self) -> bytes:
         """Return the metrics in Prometheus' text format."""
         return generate_latest(self.registry)
 
     def _declare[M: (Counter, Gauge, Histogram)](self, kind: type[M], metric: Metric, **options: Any) -> M:
         self.declared[metric.name] = metric
-        registry = None if self._usage else self.registry  # MultiProcessCollector reads the files instead.
-        collector = kind(metric.name, metric.doc, list(metric.labels), registry=registry, **options)
+        collector = kind(metric.name, metric.doc, list(metric.labels), registry=self.registry, **options)
         if metric.labels and all(isinstance(values, Mapping) for values in metric.labels.values()):
             for values in itertools.product(*metric.labels.values()):
                 collector.labels(*values)

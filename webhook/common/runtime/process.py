@@ -1,15 +1,10 @@
 """Read the limits of this process, and prepare it for serving."""
 
-import atexit
 import contextlib
 import ctypes
 import os
-import shutil
 import sys
-import tempfile
 from pathlib import Path
-
-from webhook.common.runtime.errors import CommandError
 
 _CPU_MAX_FILE = Path("/sys/fs/cgroup/cpu.max")
 """Contains the CPU quota and its period in microseconds (cgroup v2)."""
@@ -22,9 +17,6 @@ _MMAP_THRESHOLD_BYTES = 1024 * 1024
 
 orjson allocates twelve times the size of its input. Mapping that anew would take a tenth of a 47 KiB review's time.
 """
-
-_METRICS_BYTES = 1024 * 1024
-"""A worker needs about 50 KiB. In a full file system, a write to its mapped files would end it with SIGBUS."""
 
 _M_TRIM_THRESHOLD, _M_MMAP_THRESHOLD = -1, -3
 """Parameters of glibc's mallopt(3)."""
@@ -57,21 +49,7 @@ def tune_for_serving() -> None:
         mallopt(_M_TRIM_THRESHOLD, 2 * _MMAP_THRESHOLD_BYTES)
 
 
-def memory_folder(min_free_bytes: int = 0) -> str | None:
-    """Return a writable folder whose files are in memory, or None if there is none with that much room."""
+def memory_folder() -> str | None:
+    """Return a writable folder whose files are in memory, or None if there is none. An empty file needs no room."""
     folder = "/dev/shm"  # noqa: S108 - callers create private names in it
-    return folder if os.access(folder, os.W_OK) and shutil.disk_usage(folder).free >= min_free_bytes else None
-
-
-def share_metrics() -> None:
-    """Turn on the multiprocess mode of prometheus_client, which reads this variable when it is first imported.
-
-    See https://prometheus.github.io/client_python/multiprocess/.
-    """
-    try:
-        folder = tempfile.mkdtemp(prefix="habitat-metrics-", dir=memory_folder(_METRICS_BYTES))
-    except OSError as error:
-        raise CommandError(f"several workers need room in /dev/shm or TMPDIR ({error}); or use --workers=1") from None
-    os.environ["PROMETHEUS_MULTIPROC_DIR"] = folder
-    owner = os.getpid()  # The forked workers run this handler, too.
-    atexit.register(lambda: os.getpid() == owner and shutil.rmtree(folder, ignore_errors=True))
+    return folder if os.access(folder, os.W_OK) else None
