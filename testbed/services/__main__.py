@@ -111,6 +111,7 @@ from testbed.services.packages import (
 from testbed.services.procedures import data as data_procedures
 from testbed.services.procedures import keys as key_procedures
 from testbed.services.procedures import logins as login_procedures
+from testbed.services.procedures import overlays as overlay_procedures
 from testbed.services.product import Product, tree_of
 from testbed.services.results import report, table
 from testbed.services.scenario import Options, Run, Scenario, matches
@@ -126,7 +127,7 @@ MODULES += (bind_restarts, bind_edits, saved_state, own_elections, restores)
 MODULES += (peerless, releases, defaults)
 MODULES += (rejections, apiserver_outage, hardening, neighbors)
 MODULES += (readme, limits, permissions, repairs)
-MODULES += (data_procedures, key_procedures, login_procedures)
+MODULES += (data_procedures, key_procedures, login_procedures, overlay_procedures)
 MODULES += (drains, parallel_drains, failures)
 MODULES += (followers, starvation, hangs, evictions, restart_script)
 MODULES += (postgresql_volumes,)

@@ -29,17 +29,19 @@ DATA_FOLDER = "/hab/svc/web/data"
 
 
 def warnings(new: Manifest, old: Manifest | None = None, *, rules: str = "", **defaults: str) -> list[str]:
-    """Return the warnings of these two modules, under a policy with `rules`, and in a namespace with `defaults`."""
+    """Return the warnings and refusals of these two modules, under a policy with `rules`, and with `defaults`."""
     request = parse_workload_review(encode_json(review(new, operation="UPDATE" if old else "CREATE", oldObject=old)))
     annotations = {f"default.habitat.sh/{name}": value for name, value in defaults.items()}
     namespace = Namespace.from_object({"metadata": {"name": "shop", "labels": ENABLED, "annotations": annotations}})
     loaded = SimpleNamespace(current=policy(rules)) if rules else None
     context = ContextBuilder(EngineSettings(), {request.namespace: namespace}, loaded).build(request)
-    decision = validate_workload(request, context).decision
-    assert decision.decision == "allow"
+    result = validate_workload(request, context)
+    decision, refusals = result.decision, re.findall(r"spec\.template: \w+: (.+?)\. [A-Z]", result.body.decode())
     ours = {check.code for check in (*EDIT_CHECKS, *STORAGE_CHECKS)}.intersection(decision.warning_codes)
     patterns = [re.escape(c.outline).replace("…", ".+") for c in (*EDIT_CHECKS, *STORAGE_CHECKS) if c.code in ours]
-    texts = [text for text in decision.warnings if any(re.fullmatch(pattern, text) for pattern in patterns)]
+    texts = [
+        text for text in (*refusals, *decision.warnings) if any(re.fullmatch(pattern, text) for pattern in patterns)
+    ]
     assert len(texts) >= len(ours)
     assert not any(text.endswith("…") for text in texts), "a warning was cut off"
     return texts

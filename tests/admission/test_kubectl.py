@@ -3,6 +3,7 @@
 The output is compared with the files in texts/. `pytest tests/admission --update` rewrites them.
 """
 
+import copy
 import json
 import re
 import uuid
@@ -16,6 +17,7 @@ import pytest
 from testbed.controlplane.client import Cluster
 from testbed.installation.webhook_config import VALIDATING, registration
 from testbed.processes.server import WebhookServer
+from tests.admission.hazards import EDIT_HAZARDS, HAZARDS, scaled
 from tests.admission.workloads import (
     CASES,
     EDITS,
@@ -118,10 +120,39 @@ def test_kubectl_apply_warns_about_an_edit_that_loses_data(
         assert "Warning" not in env.dry_run(original | {"spec": original["spec"] | {"replicas": 5}})[1]
         preview = env.dry_run(edited)
         code, output = env.kubectl("apply", "-f", "-", document=edited)
-        assert (code, preview[1].replace(" (server dry run)", "")) == (0, output)
+        assert (preview[0], preview[1].replace(" (server dry run)", "")) == (code, output)
         assert_golden(name, output)
     finally:
         env.kubectl("delete", "statefulset/web")
+
+
+@pytest.mark.parametrize("name", HAZARDS | EDIT_HAZARDS)
+def test_hazard_is_refused_until_its_line_is_added(env: Environment, name: str) -> None:
+    hazard = (HAZARDS | EDIT_HAZARDS)[name]
+    refusals = [env.dry_run(hazard.unsafe)] if name in HAZARDS else []
+    try:
+        assert env.kubectl("apply", "-f", "-", document=hazard.safe)[0] == 0
+        for code, output in (*refusals, env.dry_run(hazard.unsafe)):
+            assert (code, f"{hazard.code}: " in output, hazard.line in output) == (1, True, True), output
+        assert env.dry_run(hazard.cured)[0] == 0
+    finally:
+        env.kubectl("delete", "-f", "-", document=hazard.safe)
+
+
+@pytest.mark.parametrize("name", HAZARDS)
+def test_workload_with_a_hazard_is_restored_released_and_scaled(env: Environment, name: str) -> None:
+    manifest = copy.deepcopy(HAZARDS[name].unsafe)
+    manifest["metadata"]["labels"] = {"velero.io/restore-name": "backup-1"}
+    try:
+        assert env.kubectl("create", "-f", "-", document=manifest)[0] == 0
+        del manifest["metadata"]["labels"]
+        manifest["spec"]["template"]["spec"]["containers"][0]["image"] += "@sha256:" + "0" * 64
+        for document in (manifest, scaled(manifest, 5), scaled(manifest, 0), manifest):
+            code, output = env.kubectl("replace", "-f", "-", document=document)
+            assert code == 0, output
+        assert env.kubectl("rollout", "restart", f"{manifest['kind']}/web")[0] == 0
+    finally:
+        env.kubectl("delete", "-f", "-", document=manifest)
 
 
 def test_unlabeled_namespace_gets_a_warning(env: Environment, assert_golden: Callable[[str, str], None]) -> None:

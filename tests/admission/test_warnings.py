@@ -113,7 +113,6 @@ def test_check_detects_a_namespace_that_is_not_enabled() -> None:
         already_injected(workload("StatefulSet", LEADER, replicas=3)),
         stateful(DATA | VOUCHED, "StatefulSet", volumeClaimTemplates=CLAIMS),
         workload("StatefulSet", volumeClaimTemplates=CLAIMS),
-        stateful(pod={"containers": [{"name": "web", "image": "i", "readinessProbe": {"exec": {"command": ["r"]}}}]}),
         workload(annotations=SERVICE | {"habitat.sh/gateway-auth-secret": "token"}),
         with_image("acme/web:1.3.2-20261020083000"),
         with_image("acme/billing:1.3.2"),

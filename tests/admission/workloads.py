@@ -95,6 +95,19 @@ def clustered(package: str = "acme/web", changes: dict[str, str] | None = None, 
     return stateful_set(shape | (changes or {}), **spec)
 
 
+def postgresql(changes: dict[str, str] | None = None, secret: str = "passwords", **spec: Any) -> dict[str, Any]:
+    """Return a group with the parts by which the webhook recognizes our hooks."""
+    mount = {"name": "password", "mountPath": "/run/secrets/postgresql"}
+    container = {"name": "db", "image": "core/postgresql15", "args": ["--config-from=/hooks"], "volumeMounts": [mount]}
+    pod = {"containers": [container], "volumes": [{"name": "password", "secret": {"secretName": secret}}]}
+    return stateful_set({"service": "postgresql15", **(changes or {})}, pod=pod, **spec)
+
+
+def with_debug(value: str, entry: str = "debug=DEBUG") -> dict[str, Any]:
+    container = {"name": "web", "image": "i", "env": [{"name": "DEBUG", "value": value}]}
+    return workload(annotations=SERVICE | {"habitat.sh/config-from-env": entry}, pod={"containers": [container]})
+
+
 def waiting_for_ring(options=None, **container):
     manifest = with_fields(**container)
     metadata, options = manifest["spec"]["template"]["metadata"], {"wait-for-ring": "true"} | (options or {})
@@ -177,6 +190,9 @@ CASES: dict[str, dict[str, Any]] = {
         replicas=3,
         strategy={"type": "Recreate"},
     ),
+    "one pod that waits for a follower": postgresql(replicas=1),
+    "a peer without a key": workload(annotations=SERVICE | {"habitat.sh/peer": "10.0.0.1"}),
+    "false as a text": with_debug("false"),
     "data in var": clustered("core/dex", replicas=1),
     "a cluster without names": clustered("core/etcd", {"resolve-members": ""}),
     "members that start in order": clustered("core/etcd", podManagementPolicy="OrderedReady"),
@@ -216,10 +232,12 @@ EDITS: dict[str, dict[str, Any]] = {
     "no more injection": stateful_set({"inject": "false"}),
     "a pod becomes a group": stateful_set(),
     "fewer members": clustered("core/etcd"),
+    "another password": postgresql(secret="passwords-6k2t9h"),
 }
 """Later versions of `stateful_set()`, or of their entry in ORIGINALS."""
 
 ORIGINALS = {
     "a pod becomes a group": stateful_set({"topology": "standalone"}, replicas=1),
     "fewer members": clustered("core/etcd", replicas=5),
+    "another password": postgresql(),
 }

@@ -1,6 +1,7 @@
 """The command line says about a file what `/validate` says about each workload in it."""
 
 import json
+import re
 from collections.abc import Iterator
 from typing import Any
 
@@ -19,6 +20,7 @@ from webhook.admission.server.app import create_app
 from webhook.admission.server.metrics import ServeMetrics
 from webhook.admission.server.reviewer import Reviewer
 from webhook.common.findings.apply_warnings import ApplyWarning
+from webhook.common.findings.hazards import CURES
 from webhook.common.names.rings import shared_rings
 from webhook.common.runtime.log import Log
 from webhook.inject.annotations.context import EngineSettings, InjectionContext
@@ -42,8 +44,8 @@ def file_workloads() -> Iterator[dict[str, Any]]:
             yield from (dict(item.value) for item in iter_objects(document) if item.group in ("apps", "batch"))
 
 
-ONLY_IN_COMMANDS = ("the webhook refuses", "MembersNotResolved")
-"""A review refuses instead of warning, and sees no Services."""
+ONLY_IN_COMMANDS = re.compile("^the webhook refuses|^MembersNotResolved|so they share one leader")
+"""A review refuses instead of warning, and sees no other objects."""
 
 
 class Server:
@@ -94,19 +96,22 @@ def test_commands_print_the_warnings_of_validate(monkeypatch: pytest.MonkeyPatch
         injected = reported_warnings(run("inject", *options, "-o", "report", stdin=text).stdout)
         explained = json.loads(run("explain", *options, "--offline", "-o", "json", stdin=text).stdout)["objects"]
         for manifest, of_inject, of_explain in zip(manifests, injected, explained, strict=True):
-            expected = servers[label].validate(manifest).get("warnings", [])
+            response = servers[label].validate(manifest)
+            expected, refusal = response.get("warnings", []), response.get("status", {}).get("message", "")
+            hazards = [text for text in of_explain["warnings"] if text.endswith(tuple(CURES.values()))]
+            assert (len(hazards), all(text in refusal for text in hazards)) == (refusal.count("/warnings.md#"), True)
+            of_explain["warnings"] = [text for text in of_explain["warnings"] if text not in hazards]
+            of_inject[:] = [line for line in of_inject if line.partition(": ")[2] not in hazards]
             for line, text in zip(of_inject, of_explain["warnings"], strict=True):
                 assert text in (line, line.partition(": ")[2]), manifest  # The line begins with the code.
-            assert [text for text in of_explain["warnings"] if not text.startswith(ONLY_IN_COMMANDS)] == expected, (
-                manifest
-            )
+            assert [text for text in of_explain["warnings"] if not ONLY_IN_COMMANDS.search(text)] == expected, manifest
     unseen = {warning for warning in ApplyWarning if not any(server.has_sent(warning) for server in servers.values())}
     assert unseen == NEED_EARLIER_VERSION | NEED_SMALL_INSTALLATION, (
         "each warning needs a workload in tests/admission/workloads.py"
     )
 
 
-@pytest.mark.parametrize("name", ["a leader that can lose data", "a time window without times"])
+@pytest.mark.parametrize("name", ["too little time to stop", "a time window without times"])
 def test_warning_or_refusal_of_validate_fails_only_with_strict(name: str) -> None:
     text = json.dumps(CASES[name])
     lenient, strict = inject(text), inject(text, "--strict")

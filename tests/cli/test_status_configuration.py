@@ -68,3 +68,36 @@ def test_variable_that_the_next_container_cannot_use_is_reported_while_the_pods_
     found = [finding for code in ("ConfigVariableUnusable", "ReferenceMissing") for finding in all_findings(api, code)]
     expected = [f"redis-0 and redis-1: no new or restarted container can start: {problem}"] if problem else []
     assert [finding["message"] for finding in found] == expected
+
+
+@pytest.mark.parametrize(
+    ("entry", "value", "count"), [("a=DB_A", "false", 1), ("a=DB_A", "true", 0), ("a=DB_A:string", "false", 0)]
+)
+def test_false_without_a_type_is_noted(api, entry, value, count):
+    members = pods(2, container=from_key(configMapKeyRef=KEY), config_from_env=entry)
+    api.update({"pods": members, "own": {"data": {"A": value}}})
+    assert len(all_findings(api, "ConfigVariableUntyped")) == count
+
+
+@pytest.mark.parametrize(
+    ("new", "age", "verb"),
+    [
+        ({"data": {"password": "Yg=="}}, 5, "has"),
+        ({"data": {"password": "YQo="}}, 200, ""),
+        (403, 5, ""),
+        (403, 200, "seems to have"),
+    ],
+    ids=["another password", "the same", "unreadable at first", "unreadable"],
+)
+def test_member_with_another_password_than_its_leader_is_an_error(api, new, age, verb):
+    options = {"service": "postgresql15", "package": "core/postgresql15", "topology": "leader"}
+    members = [pods(2, ready=not n, age=age, container={"args": ["--config-from=/a"]}, **options)[n] for n in range(2)]
+    members[0]["metadata"]["labels"]["habitat.sh/leader"] = "true"
+    for member, secret in zip(members, ("old", "new"), strict=True):
+        member["spec"]["volumes"].append({"name": "login", "secret": {"secretName": secret}})
+        member["spec"]["containers"][0]["volumeMounts"].append(
+            {"name": "login", "mountPath": "/run/secrets/postgresql"}
+        )
+    api.update({"pods": members, "secrets/old": {"data": {"password": "YQ=="}}, "secrets/new": new})
+    expected = [f"redis-1: the Secret new {verb} another password than the leader's, old"] if verb else []
+    assert [finding["message"] for finding in all_findings(api, "PasswordsDiffer")] == expected

@@ -226,3 +226,19 @@ def test_pod_that_only_a_rule_opts_in_is_refused_instead_of_left_open():
 def test_built_in_default_that_a_rule_forbids_makes_no_pod_fail(rule):
     outcome = inject_with_rule(rule, a_pod(with_redis(config_map="settings")))
     assert (outcome.spec.options.gateway_auth, outcome.spec.options.config_update) == ("none", "live")
+
+
+@pytest.mark.parametrize(
+    ("host", "is_own"),
+    [
+        *((host, True) for host in ("127.0.0.1", "[::1]", "${POD_IP}", '"$MINE"', "$(hostname -i)", "`hostname`")),
+        *((host, False) for host in ("db", "db.localhost", "10.127.0.0.1", "10.0.0.7", "$DB_HOST", "${DB_HOST}")),
+    ],
+)
+def test_only_a_probe_of_the_pods_own_gateway_is_refused(host: str, *, is_own: bool) -> None:
+    mine = {"name": "MINE", "valueFrom": {"fieldRef": {"fieldPath": "status.podIP"}}}
+    probes = [{"exec": {"command": ["sh", "-c", f"wget http://{host}:9631/census"]}}]
+    probes += [] if is_own or "$" in host else [{"httpGet": {"host": host, "port": 9631}}]
+    for probe in probes:
+        outcome = inject(a_pod(readinessProbe=probe, env=[mine]), InjectionContext("shop"))
+        assert (bool(outcome.problems), outcome.warnings) == (is_own, ())

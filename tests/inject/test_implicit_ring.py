@@ -69,7 +69,9 @@ def test_pod_that_needs_other_members_is_refused_with_the_line_to_add(pod, advic
 
 
 def test_pod_joins_a_ring_of_several_namespaces_only_if_it_names_that():
-    context = InjectionContext("shop", settings=EngineSettings(shared_rings=frozenset({"redis.shop:other", "redis.shop:shop"})))
+    context = InjectionContext(
+        "shop", settings=EngineSettings(shared_rings=frozenset({"redis.shop:other", "redis.shop:shop"}))
+    )
     assert "add `habitat.sh/ring: redis` to share its secrets" in inject(a_pod(), context).message()
     assert ring_of(a_pod(with_redis(ring="redis")), context) == ("redis", False)
 

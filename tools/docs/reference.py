@@ -14,6 +14,7 @@ from pathlib import Path
 import click
 
 from tools.docs import alerts_page, injected_pod, metrics_page, pythons
+from tools.docs.refusals import REASONS, refusal
 from tools.docs.same_condition import same_condition
 from webhook.cli.commands.policy import reference
 from webhook.cli.commands.policy.reference import schema
@@ -150,13 +151,18 @@ def _checks() -> str:
 
 def _warnings() -> str:
     def table(kinds: Iterable[WarningKind]) -> str:
-        rows = ((_anchored(kind.code), _literal(kind.outline), kind.advice + _see_also(kind)) for kind in kinds)
-        return _table(("code", "warning", "what else to know"), rows)
+        rows = (
+            (_anchored(kind.code), _literal(kind.outline), refusal(kind), kind.advice + _see_also(kind))
+            for kind in kinds
+        )
+        return _table(("code", "warning", "refuses?", "what else to know"), rows)
 
     return _page(
         "Warnings of kubectl apply",
         "their declarations in `webhook/common/findings/`",
-        "A workload with [warnings](troubleshooting.md#warnings) is still applied.",
+        "A few warnings [refuse a workload that introduces them](troubleshooting.md#a-workload-is-not-safe-to-apply). "
+        "The others do not, for one of these reasons:",
+        _table(("reason", "meaning"), REASONS.items()),
         "## Warnings",
         table(ApplyWarning),
         "## Warnings about the pod template",

@@ -21,13 +21,14 @@ from webhook.admission.storage import (
 from webhook.admission.warnings import Detector, ReviewedWorkload
 from webhook.common.findings.apply_warnings import ApplyWarning
 from webhook.common.names.keys import INJECTED, PREFIX
-from webhook.common.objects.owners import KINDS_WITH_REPLICA_SETS
 from webhook.common.objects.raw import annotations_of, mapping, sequence
 from webhook.common.objects.volumes import outlives_pod, var_folder
+from webhook.common.text import truncate
 from webhook.inject.annotations.container import OWN_KEY_FLAGS, OWN_KEY_VARIABLES
 from webhook.inject.annotations.spec import SupervisorSpec
 
 _BACK_UP = "back it up, or undo the edit"
+_MAX_NAME_LENGTH = 36
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,7 +60,7 @@ class _Edit:
 
     def advice(self, safe_way: str) -> str:
         """Return what to do. During a rollout, the pods with the data may already have the new settings."""
-        return "safe only if this undoes an edit" if _is_rolling_out(self.old) else safe_way
+        return "safe only if this undoes an edit" if self.old.is_rolling_out else safe_way
 
 
 def _previous_with_data(reviewed: ReviewedWorkload) -> ReviewedWorkload | None:
@@ -68,15 +69,6 @@ def _previous_with_data(reviewed: ReviewedWorkload) -> ReviewedWorkload | None:
     if old is None or old.protection is None or not old.protection.data.is_evident:
         return None
     return old if old.replicas != 0 or old.protection.data.is_persistent else None
-
-
-def _is_rolling_out(reviewed: ReviewedWorkload) -> bool:
-    """Return whether the workload still has pods of an earlier template. The API omits a count of 0."""
-    status = mapping(reviewed.workload.value, "status")
-    if reviewed.workload.kind == "StatefulSet":
-        return status.get("currentRevision") != status.get("updateRevision")
-    has_old_pods = status.get("updatedReplicas", 0) != status.get("replicas", 0)
-    return reviewed.workload.kind in KINDS_WITH_REPLICA_SETS and has_old_pods
 
 
 def _changed_membership(edit: _Edit) -> Iterator[str]:
@@ -186,10 +178,30 @@ def _check_injection(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
             yield {"reason": outcome.reason.code}
 
 
+def _check_password(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
+    """Find another Secret for the password with which members log in to each other, as a generator names one."""
+    edit = _Edit.of(reviewed)
+    if edit and edit.old.has_leader_topology and edit.new.has_leader_topology and not edit.stops_all_pods:
+        old, new = (each.protection and each.protection.password_secret for each in (edit.old, edit.new))
+        if old and new and old != new:
+            yield {"secret": truncate(old, _MAX_NAME_LENGTH)}
+
+
+def _sure_unless_stopped(detect: Detector) -> Detector:
+    """Let an edit pass if all pods are stopped, which is the step by which a user moves data on purpose."""
+
+    def check(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
+        is_stopped = 0 in (reviewed.replicas, reviewed.before and reviewed.before.replicas)
+        return (values | {"is_sure": not is_stopped} for values in detect(reviewed))
+
+    return check
+
+
 EDIT_CHECKS: Mapping[ApplyWarning, Detector] = {
-    ApplyWarning.EDIT_SPLITS_GROUP: _check_group,
-    ApplyWarning.EDIT_CHANGES_TOPOLOGY: _check_topology,
+    ApplyWarning.EDIT_SPLITS_GROUP: _sure_unless_stopped(_check_group),
+    ApplyWarning.EDIT_CHANGES_TOPOLOGY: _sure_unless_stopped(_check_topology),
     ApplyWarning.EDIT_STALLS_ROLLOUT: _check_stalled_rollout,
-    ApplyWarning.EDIT_LEAVES_VOLUME: _check_volume,
-    ApplyWarning.EDIT_ENDS_INJECTION: _check_injection,
+    ApplyWarning.EDIT_LEAVES_VOLUME: _sure_unless_stopped(_check_volume),
+    ApplyWarning.EDIT_ENDS_INJECTION: _sure_unless_stopped(_check_injection),
+    ApplyWarning.EDIT_CHANGES_PASSWORD: _check_password,
 }

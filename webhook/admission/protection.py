@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 
 from webhook.common.names.keys import CHECKS_REPLICATION, PREFIX
 from webhook.common.objects.image_reference import ImageReference
-from webhook.common.objects.raw import annotations_of, containers_of, mapping, sequence, string
+from webhook.common.objects.raw import annotations_of, containers_of, mapping, objects, sequence, string
 from webhook.common.objects.volumes import data_folder
 from webhook.common.plans.catalog import PLANS, find_plan
 from webhook.common.plans.model import Plan
@@ -66,6 +66,8 @@ class Protection:
     plan: Plan
     has_own_hooks: bool
     """Whether the Supervisor takes the hooks from a folder instead of the package."""
+    password_secret: str = ""
+    """The Secret from which our hooks read the password that all members need, if the pod has those hooks."""
 
     @property
     def elects_leader(self) -> bool:
@@ -154,7 +156,15 @@ def read_protection(pod: Mapping[str, Any], injection: InjectionRecord) -> Prote
         version=version,
         plan=plan,
         has_own_hooks=has_own_hooks,
+        password_secret=_password_secret(pod, container, plan) if has_own_hooks and elects_leader else "",
     )
+
+
+def _password_secret(pod: Mapping[str, Any], container: Mapping[str, Any], plan: Plan) -> str:
+    folders = {password.folder for password in plan.leader.passwords}
+    names = {string(each, "name") for each in objects(container, "volumeMounts") if each.get("mountPath") in folders}
+    volumes = (each for each in objects(mapping(pod, "spec"), "volumes") if string(each, "name") in names)
+    return string(mapping(next(volumes, {}), "secret"), "secretName")
 
 
 def asks_supervisor(probe: Mapping[str, Any], service: str) -> bool:

@@ -9,6 +9,7 @@ from webhook.common.findings.apply_warnings import ApplyWarning
 from webhook.common.objects.raw import mapping, objects, sequence, string
 from webhook.inject import known_scripts
 from webhook.inject.annotations.options import Options
+from webhook.inject.own_probes import gateway_hosts
 from webhook.inject.ring_wait import WAIT_SECONDS
 
 _START_SECONDS = 3
@@ -40,7 +41,7 @@ def _check_probe(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
 def _needs_only_supervisor(probe: Mapping[str, Any], container: Mapping[str, Any], options: Options) -> bool:
     """Return whether a probe passes while the service is down."""
     if command := " ".join(map(str, sequence(mapping(probe, "exec"), "command"))):
-        asks_supervisor = "hab sup status" in command or f":{options.http_port}" in command
+        asks_supervisor = "hab sup status" in command or bool(gateway_hosts(command, container, options.http_port))
         return asks_supervisor and not any(word in command for word in ("/health", "grep"))
     action = mapping(probe, "httpGet") or mapping(probe, "tcpSocket")
     named = (

@@ -82,7 +82,8 @@ def _check_shared_claim(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
     location = data_location(reviewed)
     if location and location.kind == CLAIM and "$(" not in location.path:  # A variable gives each pod its own folder.
         advice = "run one replica with the strategy Recreate, or use volumeClaimTemplates"
-        yield {"advice": "use a StatefulSet instead of a Rollout" if reviewed.workload.kind == "Rollout" else advice}
+        advice = "use a StatefulSet instead of a Rollout" if reviewed.workload.kind == "Rollout" else advice
+        yield {"advice": advice, "is_sure": protection.data.is_database}  # Other services may share their files.
 
 
 def _check_claim_retention(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:

@@ -12,8 +12,9 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
-from webhook.admission.protection import Protection, ReplicationCheck, read_protection
+from webhook.admission.protection import Protection, ReadinessSource, ReplicationCheck, read_protection
 from webhook.common.findings.apply_warnings import ApplyWarning
+from webhook.common.findings.hazards import CURES, HazardText
 from webhook.common.names.keys import PREFIX, WRITTEN
 from webhook.common.objects.image_reference import ImageReference, release_number
 from webhook.common.objects.owners import KINDS_WITH_REPLICA_SETS
@@ -82,6 +83,15 @@ class ReviewedWorkload:
         """Whether the pods elect a leader."""
         return self.outcome.spec is not None and self.outcome.spec.options.topology == "leader"
 
+    @property
+    def is_rolling_out(self) -> bool:
+        """Whether the workload still has pods of an earlier template. The API omits a count of 0."""
+        status = mapping(self.workload.value, "status")
+        if self.workload.kind == "StatefulSet":
+            return status.get("currentRevision") != status.get("updateRevision")
+        has_old_pods = status.get("updatedReplicas", 0) != status.get("replicas", 0)
+        return self.workload.kind in KINDS_WITH_REPLICA_SETS and has_old_pods
+
     @cached_property
     def injected(self) -> Mapping[str, Any]:
         """A pod of the workload after its injection."""
@@ -99,7 +109,10 @@ class ReviewedWorkload:
 
 
 Detector = Callable[[ReviewedWorkload], Iterable[dict[str, Any]]]
-"""Yields the values for the message of a warning, once for each time that it applies."""
+"""Yields the values for the message of a warning, once for each time that it applies.
+
+A hazard that is only likely has the value `is_sure`, which is False. It then refuses nothing.
+"""
 
 
 def _check_namespace_label(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
@@ -198,10 +211,10 @@ def _can_become_leader(reviewed: ReviewedWorkload, spec: SupervisorSpec) -> bool
     """Return whether a single pod has peers elsewhere, or the controller can appoint it."""
     if spec.options.discovery != "managed":
         return _has_external_peers(reviewed, spec.options)
-    return not (_has_own_key(reviewed, spec) or spec.gateway is Gateway.OWN_TOKEN)
+    return not (has_own_key(reviewed, spec) or spec.gateway is Gateway.OWN_TOKEN)
 
 
-def _has_own_key(reviewed: ReviewedWorkload, spec: SupervisorSpec) -> bool:
+def has_own_key(reviewed: ReviewedWorkload, spec: SupervisorSpec) -> bool:
     if spec.options.ring_key != "none":
         return spec.options.ring_key != "managed"
     flags_and_variables = {*spec.command.flags, *(v.get("name") for v in sequence(reviewed.container, "env"))}
@@ -210,7 +223,7 @@ def _has_own_key(reviewed: ReviewedWorkload, spec: SupervisorSpec) -> bool:
 
 def _check_own_key(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
     spec = reviewed.outcome.spec
-    if spec and reviewed.has_leader_topology and spec.in_ring and _has_own_key(reviewed, spec):
+    if spec and reviewed.has_leader_topology and spec.in_ring and has_own_key(reviewed, spec):
         yield {}
 
 
@@ -228,8 +241,13 @@ def _replication(reviewed: ReviewedWorkload) -> ReplicationCheck | None:
 
 def _check_replication(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
     """Find a leader group whose new pods may be Ready without the data. A volume does not help: a new one is empty."""
-    if _replication(reviewed) in (ReplicationCheck.UNKNOWN, ReplicationCheck.UNCHECKED):
-        yield {}
+    replication, protection = _replication(reviewed), reviewed.protection
+    if protection is None or replication in (None, ReplicationCheck.BROKEN):
+        return
+    if protection.readiness is ReadinessSource.NOTHING:
+        yield {"advice": "add a readiness probe that checks replication"}
+    elif not protection.is_known_to_replicate:
+        yield {"advice": "let readiness check replication, and set habitat.sh/checks-replication"}
 
 
 def _check_plan(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
@@ -316,4 +334,9 @@ CHECKS: Mapping[ApplyWarning, Detector] = {
 
 def check_workload(reviewed: ReviewedWorkload, checks: Mapping[ApplyWarning, Detector]) -> list[str]:
     """Return the text of each warning, in the order of the checks."""
-    return [warning.text(**values) for warning, detect in checks.items() for values in detect(reviewed)]
+    return [_text(warning, values) for warning, detect in checks.items() for values in detect(reviewed)]
+
+
+def _text(warning: ApplyWarning, values: Mapping[str, Any]) -> str:
+    text = warning.text(**values)
+    return HazardText.of(warning, text) if warning in CURES and values.get("is_sure", True) else text

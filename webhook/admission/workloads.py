@@ -1,7 +1,7 @@
 """Judge a workload by injecting its pod template, and respond to its review.
 
-A workload is refused only for problems that the request introduces. If the problems existed before, the author gets a
-warning instead, so that the webhook never blocks a repair.
+A workload is refused only for problems and hazards that the request introduces. If they existed before, the author gets
+a warning instead, so that the webhook never blocks a repair.
 """
 
 from dataclasses import dataclass, replace
@@ -11,6 +11,7 @@ from webhook.admission.clustered import CLUSTER_CHECKS
 from webhook.admission.decision import ReviewResponse, build_decision
 from webhook.admission.edits import EDIT_CHECKS
 from webhook.admission.fields import FIELD_CHECKS
+from webhook.admission.hazards import introduced_hazards
 from webhook.admission.installation import INSTALLATION_CHECKS
 from webhook.admission.mesh import MESH_CHECKS
 from webhook.admission.policy.follow import check_follow, with_notes
@@ -23,23 +24,28 @@ from webhook.admission.response import (
     policy_audit_annotations,
 )
 from webhook.admission.ring_wait import WAIT_CHECKS
+from webhook.admission.settings import SETTING_CHECKS
 from webhook.admission.storage import STORAGE_CHECKS
 from webhook.admission.warnings import CHECKS, ReviewedWorkload, check_workload
 from webhook.common.findings.apply_warnings import ApplyWarning
+from webhook.common.findings.hazards import HazardText
+from webhook.common.findings.links import reference_link
 from webhook.common.findings.pod_warnings import PodWarning
-from webhook.common.findings.warning import kinds_of
+from webhook.common.findings.warning import kinds_of, with_code
 from webhook.common.objects.raw import annotations_of, mapping
+from webhook.common.text import pluralize
 from webhook.inject.annotations.context import InjectionContext, Rules
 from webhook.inject.annotations.options import WORKLOAD_OPTIONS
 from webhook.inject.annotations.problems import Problem
 from webhook.inject.engine import inject
 from webhook.inject.outcome import Outcome
-from webhook.inject.workloads import workload_settings
+from webhook.inject.workloads import KubeObject, workload_settings
 
 ALL_CHECKS = {
     **EDIT_CHECKS,
     **STORAGE_CHECKS,
     **CLUSTER_CHECKS,
+    **SETTING_CHECKS,
     **INSTALLATION_CHECKS,
     **CHECKS,
     **MESH_CHECKS,
@@ -58,6 +64,8 @@ class Judgment:
     problems: tuple[Problem, ...] = ()
     """The reasons to refuse the workload."""
     warnings: tuple[str, ...] = ()
+    hazards: tuple[HazardText, ...] = ()
+    """Those of the warnings that refuse it, too."""
 
 
 def validate_workload(request: WorkloadRequest, context: InjectionContext) -> ReviewResponse:
@@ -65,7 +73,7 @@ def validate_workload(request: WorkloadRequest, context: InjectionContext) -> Re
     outcome = inject(request.pod, context)
     if "deletionTimestamp" in mapping(request.workload.value, "metadata"):
         return _build_response(request, Judgment(Outcome(outcome.reason, [])), context.rules)
-    reviewed = ReviewedWorkload(request.workload, context, outcome, _review_previous(request, context))
+    reviewed = ReviewedWorkload(request.workload, context, outcome, _review_previous(request.before, context))
     return _build_response(request, judge_workload(reviewed), context.rules)
 
 
@@ -85,12 +93,18 @@ def judge_workload(reviewed: ReviewedWorkload) -> Judgment:
         warnings.insert(0, ApplyWarning.NOT_INJECTABLE.text(problems=f"{first.where}{more}"))
     is_job = reviewed.workload.kind in ("Job", "CronJob")  # JobNeverCompletes says the same as ContainerNeverExits.
     warnings += (t for t in outcome.warnings if not (is_job and kinds_of([t]) == [PodWarning.CONTAINER_NEVER_EXITS]))
-    return Judgment(outcome, problems, tuple(warnings))
+    return Judgment(outcome, problems, tuple(warnings), introduced_hazards(reviewed, warnings, ALL_CHECKS))
 
 
-def _review_previous(request: WorkloadRequest, context: InjectionContext) -> ReviewedWorkload | None:
+def hazards_of(workload: KubeObject, before: KubeObject | None, context: InjectionContext) -> tuple[HazardText, ...]:
+    """Return the hazards for which the webhook would refuse a manifest that replaces `before`, or is new."""
+    context = replace(context, claim_templates=workload.claim_templates)
+    outcome = inject(workload.pod, context)
+    return judge_workload(ReviewedWorkload(workload, context, outcome, _review_previous(before, context))).hazards
+
+
+def _review_previous(before: KubeObject | None, context: InjectionContext) -> ReviewedWorkload | None:
     """Inject the previous version of an updated workload, with the rules that apply to that version."""
-    before = request.before
     if before is None or not isinstance(before.template, dict):
         return None
     previous = replace(context, claim_templates=before.claim_templates, rules=context.rules_before or context.rules)
@@ -124,32 +138,43 @@ def _check_channel(reviewed: ReviewedWorkload) -> tuple[Outcome, tuple[Problem, 
 
 
 def _build_response(request: WorkloadRequest, judgment: Judgment, rules: Rules) -> ReviewResponse:
-    outcome, problems = judgment.outcome, judgment.problems
-    warnings = cap_warnings(judgment.warnings)
-    response: dict[str, Any] = {"uid": request.uid, "allowed": not problems}
-    if problems:
-        template_path = ".".join(map(str, request.workload.template_path or ()))
-        causes = [
-            (p.field if p.where in WORKLOAD_OPTIONS else f"{template_path}.{p.field}", outcome.explained(p))
-            for p in problems
-        ]
-        count = len(problems)
-        summary = f"pods of this {request.workload.kind} cannot run under the Habitat Supervisor, "
-        if all(p.where in WORKLOAD_OPTIONS for p in problems):
-            summary = f"this {request.workload.kind} cannot follow a Builder channel, "
-        lines = [f"{summary}{count} problem{'s'[: count > 1]}:", *(f"- {field}: {text}" for field, text in causes)]
-        response["status"] = denial_status(request.workload.kind, request.name, "\n".join(lines), causes)
+    outcome, problems, hazards = judgment.outcome, judgment.problems, judgment.hazards
+    admitted = tuple(text for text in judgment.warnings if text not in hazards)
+    warnings = cap_warnings(admitted)
+    response: dict[str, Any] = {"uid": request.uid, "allowed": not (problems or hazards)}
+    if problems or hazards:
+        response["status"] = _denial(request, judgment)
     owner = f"{request.workload.kind}/{request.name}"
     workload = f"{request.namespace}/{owner}"
     if warnings:
-        response["warnings"] = cap_warnings(name_workload(judgment.warnings, outcome, workload))
+        response["warnings"] = cap_warnings(name_workload(admitted, outcome, workload))
     response["auditAnnotations"] = {"reason": outcome.reason.code} | policy_audit_annotations(rules, outcome, workload)
     decision = build_decision(request, outcome, warnings, rules)._replace(
         owner=owner,
         operation=request.workload_operation,
-        decision="deny" if problems else "allow",
+        decision="allow" if response["allowed"] else "deny",
         ops=0,
-        problems=tuple(p.where for p in problems),
+        problems=(*(p.where for p in problems), *(hazard.kind.code for hazard in hazards)),
         warning_codes=tuple(kind.code for kind in kinds_of(judgment.warnings)),
     )
     return ReviewResponse(200, encode_response(response), decision)
+
+
+def _denial(request: WorkloadRequest, judgment: Judgment) -> dict[str, Any]:
+    outcome, problems, kind = judgment.outcome, judgment.problems, request.workload.kind
+    template_path = ".".join(map(str, request.workload.template_path or ()))
+    causes = [
+        (p.field if p.where in WORKLOAD_OPTIONS else f"{template_path}.{p.field}", outcome.explained(p))
+        for p in problems
+    ]
+    causes += (
+        (template_path, f"{with_code(each.with_cure)} See {outcome.docs_url}/{reference_link(each.kind)}")
+        for each in judgment.hazards
+    )
+    summary = f"pods of this {kind} cannot run under the Habitat Supervisor"
+    if judgment.hazards:
+        summary = f"this {kind} is not safe to apply"
+    elif all(p.where in WORKLOAD_OPTIONS for p in problems):
+        summary = f"this {kind} cannot follow a Builder channel"
+    lines = [f"{summary}, {pluralize(len(causes), 'problem')}:", *(f"- {field}: {text}" for field, text in causes)]
+    return denial_status(kind, request.name, "\n".join(lines), causes)

@@ -5,7 +5,9 @@ from collections.abc import Collection
 from webhook.admission.warnings import ReviewedWorkload
 from webhook.admission.workloads import judge_workload
 from webhook.common.findings.file_warnings import FileWarning
+from webhook.common.findings.hazards import HazardText
 from webhook.common.findings.warning import WarningText
+from webhook.common.objects.raw import mapping
 from webhook.diagnosis.related_objects import RelatedObjects
 from webhook.inject.annotations.problems import Problem
 
@@ -16,13 +18,14 @@ def warnings_at_apply(
     """Return what `kubectl apply` would warn about a new workload or pod, and then what `status` would report.
 
     The exit status of a command depends only on the problems that it has `reported` itself. Any other reason to refuse
-    the workload becomes a warning.
+    the workload becomes a warning. A hazard that refuses it is a HazardText.
     """
     findings = related.findings(reviewed) if related else ()
     of_status = (
         WarningText.of(found.kind, f"{found.kind.code}: {found.message}. {found.advice}") for found in findings
     )
-    return (*_admission_warnings(reviewed, reported), *of_status)
+    shared = related.shared_leader_warnings(reviewed) if related else ()
+    return (*_admission_warnings(reviewed, reported), *shared, *of_status)
 
 
 def _admission_warnings(reviewed: ReviewedWorkload, reported: Collection[Problem]) -> tuple[str, ...]:
@@ -34,4 +37,10 @@ def _admission_warnings(reviewed: ReviewedWorkload, reported: Collection[Problem
         for problem in judgment.problems
         if problem not in reported
     )
-    return (*refusals, *judgment.warnings)
+    is_new = not mapping(reviewed.workload.value, "metadata").get("uid")  # Only objects from a cluster have one.
+    cures: dict[str, str] = {hazard: hazard.with_cure for hazard in judgment.hazards if is_new}
+    return (*refusals, *(cures.get(text) or _as_warning(text) for text in judgment.warnings))
+
+
+def _as_warning(text: str) -> str:
+    return WarningText.of(text.kind, text) if isinstance(text, HazardText) else text

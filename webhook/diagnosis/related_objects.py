@@ -7,7 +7,8 @@ API server would refuse, or have it in a form that another tool completes.
 import base64
 import contextlib
 import re
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections import defaultdict
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from functools import cache, cached_property, partial
 from typing import Any
 
@@ -15,16 +16,17 @@ import orjson
 
 from webhook.admission.clustered import clustering_of
 from webhook.admission.warnings import ReviewedWorkload
+from webhook.common.findings.file_warnings import FileWarning
 from webhook.common.findings.model import Finding
 from webhook.common.findings.pod_causes import Cause
 from webhook.common.findings.ring_codes import RingCode
 from webhook.common.names.keys import USER_TOML
-from webhook.common.objects.raw import annotations_of, containers_of, mapping, sequence, string
-from webhook.common.text import list_names
+from webhook.common.objects.raw import annotations_of, containers_of, controller_of, mapping, sequence, string
+from webhook.common.text import escape_controls, list_names
 from webhook.diagnosis.explain.installation_context import InstallationContext
 from webhook.diagnosis.status.causes import missing_key
 from webhook.diagnosis.status.clustered import describe_fault, service_fault
-from webhook.diagnosis.variables import ConfigVariables, Values, key_references, read_values
+from webhook.diagnosis.variables import ConfigVariables, Values, describe_false_text, key_references, read_values
 from webhook.inject.annotations.binds import EXPORTS_TABLE, ServiceBind
 from webhook.inject.annotations.config_from_env import CONFIG_FROM_ENV, entry_variables
 from webhook.inject.annotations.options import Options
@@ -109,12 +111,30 @@ class RelatedObjects:
                 yield Finding(reason.cause, reason.message, advice="Add the key, or correct the name.")
         has_own_token = spec.gateway is Gateway.OWN_TOKEN
         variables = ConfigVariables.read(
-            entry_variables(options), reviewed.injected_container, has_own_token=has_own_token
+            entry_variables(options), reviewed.injected_container, options.config_from_env, has_own_token=has_own_token
         )
         for reason in dict.fromkeys(variables.problems(partial(self._values, namespace), _PLACEHOLDER.search)):
             if reason.cause in (Cause.CONFIG_VARIABLE, Cause.TOKEN_EMPTY):  # A missing key is reported above.
                 yield Finding(reason.cause, reason.message)
+        names = variables.false_texts(partial(self._values, namespace))
+        yield from (Finding(RingCode.CONFIG_VARIABLE_UNTYPED, describe_false_text(name)) for name in names)
         yield from self._unresolved_members(reviewed)
+
+    def shared_leader_warnings(self, reviewed: ReviewedWorkload) -> Iterator[str]:
+        """Name another workload whose pods would elect a leader together with these."""
+        if reviewed.has_leader_topology and not _is_part_of_workload(reviewed.workload):
+            pod = _started_pod(reviewed)
+            if other := next((uid for uid in self._leader_groups.get(pod.identity, ()) if uid != pod.uid), None):
+                yield FileWarning.LEADER_SHARED.text(others=escape_controls(other), group=pod.service_group)
+
+    @cached_property
+    def _leader_groups(self) -> Mapping[Hashable, list[str]]:
+        """The names of the workloads in each leader group."""
+        groups = defaultdict(list)
+        for pod in self._pods:
+            if pod.has_leader_topology and pod.ring and not pod.name:
+                groups[pod.identity].append(pod.uid)
+        return dict(groups)
 
     def _bind_and_source_findings(self, options: Options, pod: RingPod) -> Iterator[Finding]:
         for bind in pod.service_binds:
@@ -209,11 +229,16 @@ def _started_pod(reviewed: ReviewedWorkload) -> RingPod:
     metadata = {
         "namespace": namespace,
         "uid": f"{namespace}/{reviewed.workload.label}",
+        "name": reviewed.workload.name if _is_part_of_workload(reviewed.workload) else "",
         "labels": mapping(mapping(injected, "metadata"), "labels"),
         "annotations": annotations_of(injected),
     }
     has_run_before = {"containerStatuses": [{"name": reviewed.outcome.container, "restartCount": 1}]}
     return ring_pod({"metadata": metadata, "spec": mapping(injected, "spec"), "status": has_run_before})
+
+
+def _is_part_of_workload(item: KubeObject) -> bool:
+    return item.kind == "Pod" or bool(controller_of(item.value))
 
 
 def _required_keys(reviewed: ReviewedWorkload) -> Iterator[tuple[Source, str]]:

@@ -5,7 +5,7 @@ key is missing (kubernetes/kubernetes, pkg/kubelet/kubelet_pods.go, `makeEnviron
 """
 
 import base64
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from types import MappingProxyType
 from typing import Any
@@ -13,7 +13,7 @@ from typing import Any
 from webhook.common.findings.pod_causes import Cause
 from webhook.common.objects.raw import mapping, sequence, string
 from webhook.diagnosis.status.causes import UnreadyReason, missing_key, missing_reference
-from webhook.inject.annotations.config_from_env import CONFIG_FROM_ENV, Variable
+from webhook.inject.annotations.config_from_env import CONFIG_FROM_ENV, Variable, untyped_names
 from webhook.inject.annotations.spec import GATEWAY_TOKEN_VARIABLE
 from webhook.inject.annotations.variables import referenced_names
 
@@ -44,17 +44,21 @@ class ConfigVariables:
 
     token: Mapping[str, Any] = field(default_factory=dict)
     """The reference to the key of a Secret that has the user's own token for the gateway."""
+    untyped: Sequence[str] = ()
+    """The variables for which the annotation names no type."""
 
     @classmethod
-    def read(cls, needed: Sequence[Variable], container: Mapping[str, Any], *, has_own_token: bool) -> ConfigVariables:
-        """Keep what a container declares about some variables."""
+    def read(
+        cls, needed: Sequence[Variable], container: Mapping[str, Any], entries: Iterable[str], *, has_own_token: bool
+    ) -> ConfigVariables:
+        """Keep what a container declares about some variables. `entries` are those of the annotation."""
         env: dict[str, list[Mapping[str, Any]]] = {variable.name: [] for variable in needed}
         token: Mapping[str, Any] = {}
         for entry in sequence(container, "env"):
             env.get(string(entry, "name"), []).append(entry)
             if has_own_token and entry.get("name") == GATEWAY_TOKEN_VARIABLE:
                 token = mapping(mapping(entry, "valueFrom"), "secretKeyRef")
-        return cls(needed, env, sequence(container, "envFrom") if needed else (), token)
+        return cls(needed, env, sequence(container, "envFrom") if needed else (), token, untyped_names(entries))
 
     def sources(self) -> Iterator[tuple[str, str]]:
         """Yield the kind and the name of each object that `problems` may look up."""
@@ -80,6 +84,12 @@ class ConfigVariables:
             elif "\ufffd" in value or "\0" in value:
                 yield _unusable(variable, "not UTF-8" if "\ufffd" in value else "not text: it has a NUL byte")
 
+    def false_texts(self, find: Find) -> list[str]:
+        """Return the variables without a type that get "false" from an object. The webhook judges literal values."""
+        literals = {name for name, entries in self.env.items() if entries and "value" in entries[-1]}
+        names = (name for name in self.untyped if name in self.env and name not in literals)
+        return [name for name in names if next(self._definitions(name, find), None) == "false"]
+
     def _definitions(self, name: str, find: Find) -> Iterator[str | UnreadyReason | None]:
         """Yield the values of a variable, the last one first. None is a value that is not known."""
         for entry in reversed(self.env[name]):
@@ -102,6 +112,10 @@ class ConfigVariables:
                         yield values[key] if values else None
                     elif values is ABSENT and not reference.get("optional"):
                         yield missing_reference(kind, source)
+
+
+def describe_false_text(name: str) -> str:
+    return f'the variable {name} of {CONFIG_FROM_ENV} has the text "false", which templates take for true'
 
 
 def _token_problems(

@@ -35,7 +35,6 @@ token is empty. The Supervisor ignores any other text, and a gateway with zero t
 """
 
 _LISTEN = next(listen for option, listen in LISTEN_OPTIONS if option.name == "http-port")
-_LOCAL_HOST = re.compile(r"(?:localhost|127\.0\.0\.1|0\.0\.0\.0):")
 _OR_OPEN = f"or set {GATEWAY_AUTH}: none to let any pod read the configuration"
 
 _LOG_MODULES = ("habitat_core::env", "habitat_core", "")
@@ -134,7 +133,6 @@ def _logs_token(directives: str) -> bool:
 
 def _locked_out_handlers(pod: Mapping[str, Any], spec: SupervisorSpec, context: InjectionContext) -> Iterator[str]:
     """Yield the probes and lifecycle hooks of all containers that visibly query the gateway, and would fail."""
-    address = re.compile(rf":{spec.options.http_port}\b")
     # In a running pod, Istio has also rewritten the probes of an earlier injection, which the next pod does not get.
     checks_istio = not context.pod_exists
     moved_request = re.compile(rf'(?<!"tcpSocket":{{)"port":{spec.options.http_port}\b')
@@ -148,9 +146,11 @@ def _locked_out_handlers(pod: Mapping[str, Any], spec: SupervisorSpec, context: 
         for name, handler in ((name, mapping(owner, name)) for name, owner in owners.items() if name in owner):
             request = mapping(handler, "httpGet")
             command = " ".join(map(str, sequence(mapping(handler, "exec"), "command")))
+            hosts = own_probes.gateway_hosts(command, container, spec.options.http_port)
             if spec.has_managed_token:
-                command = "" if "Bearer" in command else command
+                hosts = [] if "Bearer" in command else hosts
             else:  # The kubelet connects to the pod's address.
-                command, request = _LOCAL_HOST.sub("", command), request or mapping(handler, "tcpSocket")
-            if address.search(command) or own_probes.uses_gateway_port(request, container, spec):
+                hosts = [host for host in hosts if not re.fullmatch(own_probes.LOOPBACK, host)]
+                request = request or mapping(handler, "tcpSocket")
+            if hosts or own_probes.uses_gateway_port(request, container, spec):
                 yield f"{name} of {container.get('name')}"

@@ -31,6 +31,8 @@ class Namespace:
 
     mesh_settings: Mapping[str, str] = field(default_factory=dict)
     """The settings of a service mesh that its pods inherit."""
+    unprefixed: tuple[str, ...] = ()
+    """The options that it annotates as a pod would, and not as defaults."""
 
     @classmethod
     def from_object(cls, raw: Mapping[str, Any]) -> Self:
@@ -50,7 +52,9 @@ class Namespace:
                     defaults[name] = value
         excess = tuple(name for name in texts if name not in misplaced and name not in defaults)
         labels = dict(mapping(metadata, "labels"))
-        return cls(metadata["name"], labels, defaults, misplaced, excess, inherited_settings(raw))
+        annotations = mapping(metadata, "annotations")
+        unprefixed = tuple(name for name in BY_NAME if PREFIX + name in annotations and name not in texts)
+        return cls(metadata["name"], labels, defaults, misplaced, excess, inherited_settings(raw), unprefixed)
 
     @property
     def layers(self) -> tuple[Layer, ...]:
@@ -66,6 +70,10 @@ class Namespace:
                 yield f"{DEFAULT_PREFIX}{name} has no effect: its value is invalid; {BY_NAME[name].kind.allowed}"
         for name in self.misplaced:
             yield f"{DEFAULT_PREFIX}{name} has no effect: set {PREFIX}{name} on the pod template instead"
+        for name in self.unprefixed:
+            is_default = "namespace" in BY_NAME[name].scope
+            cure = f"write {DEFAULT_PREFIX}{name}" if is_default else "set it on the pod template instead"
+            yield f"{PREFIX}{name} has no effect on a namespace: {cure}"
         for key in self.labels:
             if key.startswith(DEFAULT_PREFIX):
                 yield f"the label {key} has no effect: make it an annotation"

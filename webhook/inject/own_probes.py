@@ -1,10 +1,11 @@
 """Warn about probes of a container that would not work as the user expects."""
 
+import re
 from collections.abc import Mapping
 from typing import Any
 
 from webhook.common.findings.pod_warnings import PodWarning
-from webhook.common.objects.raw import mapping, sequence
+from webhook.common.objects.raw import mapping, objects, sequence, string
 from webhook.common.text import quote_value
 from webhook.inject.annotations.context import POD
 from webhook.inject.annotations.flags import UNPROBED_FLAGS
@@ -14,6 +15,14 @@ from webhook.inject.earlier import EarlierChoices
 from webhook.inject.gateway_requests import gateway_scheme, health_path
 
 Fields = Mapping[str, Any]
+
+LOOPBACK = r"localhost|127(?:\.\d{1,3}){3}|0\.0\.0\.0|\[::1?\]"
+
+_VARIABLE, _HOSTNAME = r"\$[({]?(\w++)[)}]?", r"(?:\$\(|`)hostname[ \w-]{0,9}[)`]"
+_OWN_HOST = re.compile(rf"""(?<![\w.-])({LOOPBACK}|{_HOSTNAME}|{_VARIABLE})["']?:(\d++)""")
+"""Matches a loopback address, a variable, or the command `hostname`, and the port after it."""
+
+_OWN_ADDRESS_FIELDS = ("status.podIP", "metadata.name")
 
 
 def warn_if_gateway_is_unusable(spec: SupervisorSpec, collector: ProblemCollector) -> bool:
@@ -79,14 +88,27 @@ def _http_path(probe: Any) -> Any:
 
 
 def uses_gateway_port(request: Fields, container: Fields, spec: SupervisorSpec) -> bool:
-    """Return whether an httpGet of a container names the port of the gateway."""
-    port = request.get("port")
+    """Return whether an httpGet of a container names the port of its own pod's gateway."""
+    port, host = request.get("port"), request.get("host")
+    if host and not re.fullmatch(LOOPBACK, str(host)):
+        return False
     numbers = (
         declared.get("containerPort")
         for declared in sequence(container, "ports")
         if port and declared.get("name") == port
     )
     return port == "hab-http" or next(numbers, port) == spec.options.http_port
+
+
+def gateway_hosts(command: str, container: Fields, port: int) -> list[str]:
+    """Return the names by which a command visibly reaches the gateway's port on its own pod, and not on another."""
+    if f":{port}" not in command:
+        return []
+    names = {"POD_IP", "POD_NAME", "HOSTNAME"}
+    for variable in objects(container, "env"):
+        if mapping(mapping(variable, "valueFrom"), "fieldRef").get("fieldPath") in _OWN_ADDRESS_FIELDS:
+            names.add(string(variable, "name"))
+    return [match[1] for match in _OWN_HOST.finditer(command) if match[3] == str(port) and match[2] in (None, *names)]
 
 
 def _describe_failure(probe: Any, container: Fields, spec: SupervisorSpec) -> str:
@@ -97,7 +119,7 @@ def _describe_failure(probe: Any, container: Fields, spec: SupervisorSpec) -> st
     if not uses_gateway_port(http, container, spec):
         return (
             f"uses port {quote_value(port)}, but the gateway listens on {spec.options.http_port}"
-            if checks_health
+            if checks_health and not http.get("host")
             else ""
         )
     scheme, expected = http.get("scheme") or "HTTP", gateway_scheme(spec).upper()

@@ -1,7 +1,7 @@
 # A provider and a consumer. The consumer binds to the provider's Service, so it
 # keeps serving while the provider's pods are replaced (docs/binds.md).
 #
-# Both are in the same ring, so the consumer also gets the provider's exports.
+# Each has its own ring, and the consumer gets only the provider's exports.
 apiVersion: v1
 kind: Service
 metadata:
@@ -24,17 +24,16 @@ spec:
     metadata:
       labels:
         app: sessions
-        habitat.sh/ring: shop
+        habitat.sh/ring: memcached--production
         habitat.sh/service: memcached
         habitat.sh/group: production
         habitat.sh/topology: standalone
       annotations:
         habitat.sh/service: memcached
         habitat.sh/group: production
-        habitat.sh/ring: shop
         # Accepts Chef's license for this pod.
         habitat.sh/license: accept-no-persist
-        habitat.sh/injected: '{"version":"0.1.0","container":"memcached","digest":"267f32797855994d","added":{"args":["--group=production","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,3562830776,1442884808,2225209023,3390620316,2534504102,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1289856868,821479608],"startupProbe":[2782467040,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[3286881018],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[43185250,258983873,1138987844,2511422538]},"scripts":{"2128898295":{"checksProcess":true,"ports":[11211]},"1312252370":{"sleepSeconds":2,"stopSeconds":30}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"memcached","digest":"6f1f6431e12d990f","added":{"args":["--group=production","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,4064637611,1094681280,2225209023,3048096384,1827583453,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1289856868,821479608],"startupProbe":[2782467040,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[3286881018],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[2864833696,258983873,1138987844,2511422538]},"scripts":{"2128898295":{"checksProcess":true,"ports":[11211]},"1312252370":{"sleepSeconds":2,"stopSeconds":30}},"implicitRing":true}'
     spec:
       containers:
         - name: memcached
@@ -77,20 +76,20 @@ spec:
             - name: HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS
               value: "60"
             - name: HABITAT_RING
-              value: shop
+              value: memcached--production
             - name: HABITAT_RING_SERVICE
-              value: habitat-ring-shop.default.svc.cluster.local
+              value: habitat-ring-memcached--production.default.svc.cluster.local
             - name: HAB_LICENSE
               value: accept-no-persist
             - name: HAB_RING_KEY
               valueFrom:
                 secretKeyRef:
-                  name: habitat-ring-shop-key
+                  name: habitat-ring-memcached--production-key
                   key: ring-key
             - name: HAB_SUP_GATEWAY_AUTH_TOKEN
               valueFrom:
                 secretKeyRef:
-                  name: habitat-ring-shop-gateway-token
+                  name: habitat-ring-memcached--production-gateway-token
                   key: token
             - name: HAB_SUP_HTTP_THREADS
               value: $(HAB_SUP_GATEWAY_AUTH_TOKEN)+0
@@ -260,14 +259,13 @@ spec:
     metadata:
       labels:
         app: shop
-        habitat.sh/ring: shop
+        habitat.sh/ring: shop--production
         habitat.sh/service: shop
         habitat.sh/group: production
         habitat.sh/topology: standalone
       annotations:
         habitat.sh/service: shop
         habitat.sh/group: production
-        habitat.sh/ring: shop
         # NAME:service/SERVICE. The package's plan declares NAME in pkg_binds.
         # With an unknown name, the Supervisor exits.
         # Separate several binds by commas.
@@ -276,7 +274,7 @@ spec:
         habitat.sh/binding-mode: strict
         # Accepts Chef's license for these pods.
         habitat.sh/license: accept-no-persist
-        habitat.sh/injected: '{"version":"0.1.0","container":"shop","digest":"4f6b617887836550","added":{"args":["--group=production","--bind=sessions:sessions.$(HABITAT_POD_UID)","--binding-mode=strict","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HABITAT_POD_UID","HABITAT_SERVICE_BINDS","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,3562830776,1442884808,1966401168,1118174989,2225209023,3390620316,2534504102,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1168323343,821479608],"startupProbe":[469206157,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[2300531723],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[43185250,43185250,1138987844,2511422538]},"scripts":{"578068277":{"checksProcess":true,"ports":[8080]},"1590084719":{"sleepSeconds":2,"stopSeconds":30}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"shop","digest":"23883dcce5d78e4b","added":{"args":["--group=production","--bind=sessions:sessions.$(HABITAT_POD_UID)","--binding-mode=strict","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HABITAT_POD_UID","HABITAT_SERVICE_BINDS","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,821818780,3204147844,1966401168,1118174989,2225209023,676880438,203226686,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1168323343,821479608],"startupProbe":[469206157,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[2300531723],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[14438187,43185250,1138987844,2511422538]},"scripts":{"578068277":{"checksProcess":true,"ports":[8080]},"1590084719":{"sleepSeconds":2,"stopSeconds":30}},"implicitRing":true}'
     spec:
       containers:
         - name: shop
@@ -320,9 +318,9 @@ spec:
             - name: HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS
               value: "60"
             - name: HABITAT_RING
-              value: shop
+              value: shop--production
             - name: HABITAT_RING_SERVICE
-              value: habitat-ring-shop.default.svc.cluster.local
+              value: habitat-ring-shop--production.default.svc.cluster.local
             - name: HABITAT_POD_UID
               valueFrom:
                 fieldRef:
@@ -334,12 +332,12 @@ spec:
             - name: HAB_RING_KEY
               valueFrom:
                 secretKeyRef:
-                  name: habitat-ring-shop-key
+                  name: habitat-ring-shop--production-key
                   key: ring-key
             - name: HAB_SUP_GATEWAY_AUTH_TOKEN
               valueFrom:
                 secretKeyRef:
-                  name: habitat-ring-shop-gateway-token
+                  name: habitat-ring-shop--production-gateway-token
                   key: token
             - name: HAB_SUP_HTTP_THREADS
               value: $(HAB_SUP_GATEWAY_AUTH_TOKEN)+0

@@ -15,13 +15,13 @@ spec:
     metadata:
       labels:
         app: redis-tuned
-        habitat.sh/ring: tuned
+        habitat.sh/ring: redis--tuned
         habitat.sh/service: redis
-        habitat.sh/group: default
+        habitat.sh/group: tuned
         habitat.sh/topology: standalone
       annotations:
         habitat.sh/service: redis
-        habitat.sh/ring: tuned
+        habitat.sh/group: tuned
         habitat.sh/config: |
           # The names are those of the package's default.toml.
           tcp-backlog = 128
@@ -29,7 +29,7 @@ spec:
           protected-mode = "no"
         # Accepts Chef's license for this pod.
         habitat.sh/license: accept-no-persist
-        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"a13413815e23f5ae","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_REDIS","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,1352963318,2187720727,2225209023,3354482086,2404219938,3440390277,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2790890161,821479608],"startupProbe":[1005033147,4174605796],"livenessProbe":[3996837079,165595581],"lifecycle":[3160201088],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[635154719,4031141910,1052860110,2511422538]},"scripts":{"685313989":{"checksProcess":true,"ports":[6379]},"4169719003":{"sleepSeconds":2,"stopSeconds":30}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"417b141f907cbb7e","added":{"args":["--group=tuned","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_REDIS","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,510659962,2550070075,2225209023,3354482086,136748171,1665747737,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[511477301,821479608],"startupProbe":[1005033147,4174605796],"livenessProbe":[3996837079,165595581],"lifecycle":[3160201088],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[3216329594,4031141910,635154719,2511422538]},"scripts":{"685313989":{"checksProcess":true,"ports":[6379]},"4169719003":{"sleepSeconds":2,"stopSeconds":30}},"implicitRing":true}'
     spec:
       containers:
         - name: redis
@@ -50,6 +50,7 @@ spec:
             requests: {cpu: 100m, memory: 128Mi}
             limits: {memory: 256Mi}
           args:
+            - --group=tuned
             - --peer-watch-file=/habitat/peers
             - --sys-ip-address=$(POD_IP)
           env:
@@ -70,9 +71,9 @@ spec:
             - name: HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS
               value: "60"
             - name: HABITAT_RING
-              value: tuned
+              value: redis--tuned
             - name: HABITAT_RING_SERVICE
-              value: habitat-ring-tuned.default.svc.cluster.local
+              value: habitat-ring-redis--tuned.default.svc.cluster.local
             - name: HAB_LICENSE
               value: accept-no-persist
             - name: HAB_REDIS
@@ -84,12 +85,12 @@ spec:
             - name: HAB_RING_KEY
               valueFrom:
                 secretKeyRef:
-                  name: habitat-ring-tuned-key
+                  name: habitat-ring-redis--tuned-key
                   key: ring-key
             - name: HAB_SUP_GATEWAY_AUTH_TOKEN
               valueFrom:
                 secretKeyRef:
-                  name: habitat-ring-tuned-gateway-token
+                  name: habitat-ring-redis--tuned-gateway-token
                   key: token
             - name: HAB_SUP_HTTP_THREADS
               value: $(HAB_SUP_GATEWAY_AUTH_TOKEN)+0
@@ -103,7 +104,7 @@ spec:
                   for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
                   clock() { read -r now _ </proc/uptime; now=${now%.*}${now#*.}; }
                   ask() {
-                    wget -q -O /dev/null --header "Authorization: Bearer $HAB_SUP_GATEWAY_AUTH_TOKEN" "http://127.0.0.1:9631/services/redis/default/health" &
+                    wget -q -O /dev/null --header "Authorization: Bearer $HAB_SUP_GATEWAY_AUTH_TOKEN" "http://127.0.0.1:9631/services/redis/tuned/health" &
                     limit=$((now + 450))
                     while (sleep $1) || (sleep 1); clock; kill -0 $! 2>/dev/null; do
                       [ $now -lt $limit ] || { kill -KILL $!; wait; echo 'the Supervisor does not respond'; exit 1; }

@@ -27,18 +27,18 @@ spec:
     metadata:
       labels:
         app: redis-secret
-        habitat.sh/ring: secret
+        habitat.sh/ring: redis--secret
         habitat.sh/service: redis
-        habitat.sh/group: default
+        habitat.sh/group: secret
         habitat.sh/topology: standalone
       annotations:
         habitat.sh/service: redis
-        habitat.sh/ring: secret
+        habitat.sh/group: secret
         habitat.sh/config-secret: redis-config
         # Accepts Chef's license for this pod.
         habitat.sh/license: accept-no-persist
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: habitat-config-copy
-        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"de3bc1445b1b31ee","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-config","habitat-config-copy","habitat-peers"],"volumeMounts":["/hab/user/redis/config","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","initContainers"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,1188276438,3767843031,2225209023,3350609346,2159628089,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2790890161,821479608],"startupProbe":[1005033147,4174605796],"livenessProbe":[3996837079,165595581],"lifecycle":[3160201088],"volumes":[310005190,635395364,3846790771],"volumeMounts":[1327804030,550353942],"labels":[2487451466,4031141910,1052860110,2511422538],"initContainers":[99047669],"annotations":[3212645790]},"scripts":{"685313989":{"checksProcess":true,"ports":[6379]},"4169719003":{"sleepSeconds":2,"stopSeconds":30}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"8565d6dcec4e6e51","added":{"args":["--group=secret","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-config","habitat-config-copy","habitat-peers"],"volumeMounts":["/hab/user/redis/config","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","initContainers"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,2727588676,3529068343,2225209023,1748716910,2041497901,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1164752583,821479608],"startupProbe":[1005033147,4174605796],"livenessProbe":[3996837079,165595581],"lifecycle":[3160201088],"volumes":[310005190,635395364,3846790771],"volumeMounts":[1327804030,550353942],"labels":[2835448935,4031141910,2487451466,2511422538],"initContainers":[99047669],"annotations":[3212645790]},"scripts":{"685313989":{"checksProcess":true,"ports":[6379]},"4169719003":{"sleepSeconds":2,"stopSeconds":30}},"implicitRing":true}'
     spec:
       containers:
         - name: redis
@@ -59,6 +59,7 @@ spec:
             requests: {cpu: 100m, memory: 128Mi}
             limits: {memory: 256Mi}
           args:
+            - --group=secret
             - --peer-watch-file=/habitat/peers
             - --sys-ip-address=$(POD_IP)
           env:
@@ -79,20 +80,20 @@ spec:
             - name: HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS
               value: "60"
             - name: HABITAT_RING
-              value: secret
+              value: redis--secret
             - name: HABITAT_RING_SERVICE
-              value: habitat-ring-secret.default.svc.cluster.local
+              value: habitat-ring-redis--secret.default.svc.cluster.local
             - name: HAB_LICENSE
               value: accept-no-persist
             - name: HAB_RING_KEY
               valueFrom:
                 secretKeyRef:
-                  name: habitat-ring-secret-key
+                  name: habitat-ring-redis--secret-key
                   key: ring-key
             - name: HAB_SUP_GATEWAY_AUTH_TOKEN
               valueFrom:
                 secretKeyRef:
-                  name: habitat-ring-secret-gateway-token
+                  name: habitat-ring-redis--secret-gateway-token
                   key: token
             - name: HAB_SUP_HTTP_THREADS
               value: $(HAB_SUP_GATEWAY_AUTH_TOKEN)+0
@@ -106,7 +107,7 @@ spec:
                   for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
                   clock() { read -r now _ </proc/uptime; now=${now%.*}${now#*.}; }
                   ask() {
-                    wget -q -O /dev/null --header "Authorization: Bearer $HAB_SUP_GATEWAY_AUTH_TOKEN" "http://127.0.0.1:9631/services/redis/default/health" &
+                    wget -q -O /dev/null --header "Authorization: Bearer $HAB_SUP_GATEWAY_AUTH_TOKEN" "http://127.0.0.1:9631/services/redis/secret/health" &
                     limit=$((now + 450))
                     while (sleep $1) || (sleep 1); clock; kill -0 $! 2>/dev/null; do
                       [ $now -lt $limit ] || { kill -KILL $!; wait; echo 'the Supervisor does not respond'; exit 1; }

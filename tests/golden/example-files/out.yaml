@@ -25,18 +25,17 @@ spec:
     metadata:
       labels:
         app: nginx
-        habitat.sh/ring: web
+        habitat.sh/ring: nginx
         habitat.sh/service: nginx
         habitat.sh/group: default
         habitat.sh/topology: standalone
       annotations:
         habitat.sh/service: nginx
-        habitat.sh/ring: web
         habitat.sh/files-secret: nginx-files
         # Accepts Chef's license for this pod.
         habitat.sh/license: accept-no-persist
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: habitat-config-copy,habitat-files
-        habitat.sh/injected: '{"version":"0.1.0","container":"nginx","digest":"36e52598cecb80cb","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-config-copy","habitat-files-source","habitat-files","habitat-peers"],"volumeMounts":["/hab/svc/nginx/files","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-files","habitat-image-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","initContainers"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,2487923909,1530814293,2225209023,336340294,3947067494,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2244777943,821479608],"startupProbe":[2268324217,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[2430095427],"volumes":[635395364,4036738713,1453853257,3846790771],"volumeMounts":[3532419972,550353942],"labels":[1199329878,3930316293,1052860110,2511422538],"initContainers":[213063766,234058142],"annotations":[3638989869]},"scripts":{"3215545094":{"checksProcess":true,"ports":[80]},"3462239461":{"sleepSeconds":2,"stopSeconds":30}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"nginx","digest":"1670dc8672ae3375","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-config-copy","habitat-files-source","habitat-files","habitat-peers"],"volumeMounts":["/hab/svc/nginx/files","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-files","habitat-image-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","initContainers"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,2903111139,1411953470,2225209023,2048495788,250909578,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2244777943,821479608],"startupProbe":[2268324217,4174605796],"livenessProbe":[3996837079,1012835923],"lifecycle":[2430095427],"volumes":[635395364,4036738713,1453853257,3846790771],"volumeMounts":[3532419972,550353942],"labels":[3930316293,3930316293,1052860110,2511422538],"initContainers":[213063766,234058142],"annotations":[3638989869]},"scripts":{"3215545094":{"checksProcess":true,"ports":[80]},"3462239461":{"sleepSeconds":2,"stopSeconds":30}},"implicitRing":true}'
     spec:
       containers:
         - name: nginx
@@ -77,20 +76,20 @@ spec:
             - name: HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS
               value: "60"
             - name: HABITAT_RING
-              value: web
+              value: nginx
             - name: HABITAT_RING_SERVICE
-              value: habitat-ring-web.default.svc.cluster.local
+              value: habitat-ring-nginx.default.svc.cluster.local
             - name: HAB_LICENSE
               value: accept-no-persist
             - name: HAB_RING_KEY
               valueFrom:
                 secretKeyRef:
-                  name: habitat-ring-web-key
+                  name: habitat-ring-nginx-key
                   key: ring-key
             - name: HAB_SUP_GATEWAY_AUTH_TOKEN
               valueFrom:
                 secretKeyRef:
-                  name: habitat-ring-web-gateway-token
+                  name: habitat-ring-nginx-gateway-token
                   key: token
             - name: HAB_SUP_HTTP_THREADS
               value: $(HAB_SUP_GATEWAY_AUTH_TOKEN)+0

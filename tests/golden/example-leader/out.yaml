@@ -21,7 +21,7 @@ spec:
     metadata:
       labels:
         app: redis-leader
-        habitat.sh/ring: redis
+        habitat.sh/ring: redis--production
         habitat.sh/service: redis
         habitat.sh/group: production
         habitat.sh/topology: leader
@@ -39,9 +39,6 @@ spec:
           protected-mode = "no"
           min-slaves-to-write = 1
         habitat.sh/group: production
-        # Without this line, the pods join the ring `default` of their
-        # namespace.
-        habitat.sh/ring: redis
         # Accepts Chef's license for these pods.
         habitat.sh/license: accept-no-persist
         habitat.sh/launch-script: |
@@ -77,7 +74,7 @@ spec:
           for launcher in /hab/pkgs/*/*-launcher/*/*/bin/*-launch; do :; done
           [ -e "$launcher" ] || launcher=hab
           exec "$launcher" "$@"
-        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"ac30c6c0e36a3883","added":{"args":["--group=production","--topology=leader","--shutdown-timeout=60","--service-min-backoff-period=10","--service-max-backoff-period=10","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_LAUNCH_BINARY","HAB_REDIS","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers","habitat-launch-script"],"volumeMounts":["/habitat","/habitat-launch-script"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"annotations":["habitat.sh/launch-script"]},"created":["args","env","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,699249083,4273501543,2225209023,953502341,4282999021,327342513,3260124447,530401600],"ports":[3045645298,1810901091,3535920438],"startupProbe":[3996837079,333798839],"livenessProbe":[3996837079,165595581],"lifecycle":[3226819051],"volumes":[3846790771,769165639],"volumeMounts":[550353942,4259250637],"labels":[4031141910,4031141910,1138987844,1547530184],"annotations":[1790505039]},"scripts":{"922360938":{"renewsMemberId":true,"rejoins":true,"ordersMemberIds":true},"1866454914":{"sleepSeconds":4,"handoverSeconds":17,"stopSeconds":30}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"53ed8b8d5a5587ea","added":{"args":["--group=production","--topology=leader","--shutdown-timeout=60","--service-min-backoff-period=10","--service-max-backoff-period=10","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_LAUNCH_BINARY","HAB_REDIS","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers","habitat-launch-script"],"volumeMounts":["/habitat","/habitat-launch-script"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"annotations":["habitat.sh/launch-script"]},"created":["args","env","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,2622787826,47611114,2225209023,953502341,4282999021,1295783661,3922099962,530401600],"ports":[3045645298,1810901091,3535920438],"startupProbe":[3996837079,333798839],"livenessProbe":[3996837079,165595581],"lifecycle":[3226819051],"volumes":[3846790771,769165639],"volumeMounts":[550353942,4259250637],"labels":[839719168,4031141910,1138987844,1547530184],"annotations":[1790505039]},"scripts":{"922360938":{"renewsMemberId":true,"rejoins":true,"ordersMemberIds":true},"1866454914":{"sleepSeconds":4,"handoverSeconds":17,"stopSeconds":30}},"implicitRing":true}'
     spec:
       containers:
         - name: redis
@@ -134,9 +131,9 @@ spec:
             - name: HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS
               value: "60"
             - name: HABITAT_RING
-              value: redis
+              value: redis--production
             - name: HABITAT_RING_SERVICE
-              value: habitat-ring-redis.default.svc.cluster.local
+              value: habitat-ring-redis--production.default.svc.cluster.local
             - name: HAB_LICENSE
               value: accept-no-persist
             - name: HAB_LAUNCH_BINARY
@@ -148,12 +145,12 @@ spec:
             - name: HAB_RING_KEY
               valueFrom:
                 secretKeyRef:
-                  name: habitat-ring-redis-key
+                  name: habitat-ring-redis--production-key
                   key: ring-key
             - name: HAB_SUP_GATEWAY_AUTH_TOKEN
               valueFrom:
                 secretKeyRef:
-                  name: habitat-ring-redis-gateway-token
+                  name: habitat-ring-redis--production-gateway-token
                   key: token
             - name: HAB_SUP_HTTP_THREADS
               value: $(HAB_SUP_GATEWAY_AUTH_TOKEN)+0

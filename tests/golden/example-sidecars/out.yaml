@@ -14,17 +14,17 @@ spec:
     metadata:
       labels:
         app: redis-exporter
-        habitat.sh/ring: observed
+        habitat.sh/ring: redis--observed
         habitat.sh/service: redis
-        habitat.sh/group: default
+        habitat.sh/group: observed
         habitat.sh/topology: standalone
       annotations:
         habitat.sh/service: redis
-        habitat.sh/ring: observed
+        habitat.sh/group: observed
         habitat.sh/container: redis
         # Accepts Chef's license for this pod.
         habitat.sh/license: accept-no-persist
-        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"9eb17402af910666","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,832983090,3507181527,2225209023,757643876,2606942539,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2790890161,821479608],"startupProbe":[1005855145,4174605796],"lifecycle":[3160201088],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[1797565460,4031141910,1052860110,2511422538]},"scripts":{"14623131":{"checksProcess":true,"ports":[6379]},"4169719003":{"sleepSeconds":2,"stopSeconds":30}}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"d626229941afbc67","added":{"args":["--group=observed","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,4172584198,2897015113,2225209023,2141165360,2971123996,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2762695905,821479608],"startupProbe":[1005855145,4174605796],"lifecycle":[3160201088],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[1633804333,4031141910,1797565460,2511422538]},"scripts":{"14623131":{"checksProcess":true,"ports":[6379]},"4169719003":{"sleepSeconds":2,"stopSeconds":30}},"implicitRing":true}'
     spec:
       initContainers:
         - name: log-shipper
@@ -71,6 +71,7 @@ spec:
             requests: {cpu: 100m, memory: 128Mi}
             limits: {memory: 256Mi}
           args:
+            - --group=observed
             - --peer-watch-file=/habitat/peers
             - --sys-ip-address=$(POD_IP)
           env:
@@ -91,20 +92,20 @@ spec:
             - name: HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS
               value: "60"
             - name: HABITAT_RING
-              value: observed
+              value: redis--observed
             - name: HABITAT_RING_SERVICE
-              value: habitat-ring-observed.default.svc.cluster.local
+              value: habitat-ring-redis--observed.default.svc.cluster.local
             - name: HAB_LICENSE
               value: accept-no-persist
             - name: HAB_RING_KEY
               valueFrom:
                 secretKeyRef:
-                  name: habitat-ring-observed-key
+                  name: habitat-ring-redis--observed-key
                   key: ring-key
             - name: HAB_SUP_GATEWAY_AUTH_TOKEN
               valueFrom:
                 secretKeyRef:
-                  name: habitat-ring-observed-gateway-token
+                  name: habitat-ring-redis--observed-gateway-token
                   key: token
             - name: HAB_SUP_HTTP_THREADS
               value: $(HAB_SUP_GATEWAY_AUTH_TOKEN)+0
@@ -118,7 +119,7 @@ spec:
                   for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
                   clock() { read -r now _ </proc/uptime; now=${now%.*}${now#*.}; }
                   ask() {
-                    wget -q -O /dev/null --header "Authorization: Bearer $HAB_SUP_GATEWAY_AUTH_TOKEN" "http://127.0.0.1:9631/services/redis/default/health" &
+                    wget -q -O /dev/null --header "Authorization: Bearer $HAB_SUP_GATEWAY_AUTH_TOKEN" "http://127.0.0.1:9631/services/redis/observed/health" &
                     limit=$((now + 450))
                     while (sleep $1) || (sleep 1); clock; kill -0 $! 2>/dev/null; do
                       [ $now -lt $limit ] || { kill -KILL $!; wait; echo 'the Supervisor does not respond'; exit 1; }

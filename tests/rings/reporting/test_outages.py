@@ -294,3 +294,11 @@ def test_status_reports_at_once_a_leader_that_has_failed_alone(leader, follower,
     record = replace(REPLICAS, leader=copy, in_sync=(copy, Copy.of(pods[1], "", 0, NOW - 3600)), phase=Phase.LEADING)
     arguments = pods, lambda _: {"web.default": record}, lambda _: {}, NOW + 1
     assert (len(list(find_outages(*arguments, is_prompt=True))), list(find_outages(*arguments))) == (count, [])
+
+
+@pytest.mark.parametrize("is_single", [True, False])
+def test_leader_that_can_get_no_follower_is_reported_at_once(is_single):
+    leader = numbered_pod(0, has_leader_topology=True, **LEADS)
+    single = [leader.workload] * is_single
+    outages = find_outages([leader], lambda _: {"web.default": SCALED_DOWN}, lambda _: {}, NOW + 1, single=single)
+    assert [outage.symptom.code for outage in outages] == ["NoFollower"] * is_single

@@ -7,8 +7,10 @@ check it themselves.
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 
+from webhook.common.findings.file_warnings import FileWarning
 from webhook.common.manifests.documents import Document
 from webhook.common.runtime.errors import CommandError
+from webhook.common.text import escape_controls
 from webhook.inject.annotations.problems import Problem
 from webhook.inject.annotations.shape import type_problem, type_problems
 from webhook.inject.namespaces import Namespace
@@ -33,6 +35,14 @@ def namespace_lookup(
     if labels is None:
         return namespaces.get
     return lambda name: replace(namespaces[name], labels=labels) if name in namespaces else Namespace(name, labels, {})
+
+
+def namespace_warnings(item: KubeObject) -> list[str]:
+    """Return a warning for each setting that has no effect, if the object is a Namespace."""
+    if (item.api_version, item.kind) != ("v1", "Namespace") or not item.name or type_problems(item.value, ""):
+        return []
+    problems = Namespace.from_object(item.value).describe_ignored_defaults()
+    return [FileWarning.NAMESPACE_SETTING_IGNORED.text(problem=escape_controls(problem)) for problem in problems]
 
 
 def validate_namespace(namespace: KubeObject) -> KubeObject:

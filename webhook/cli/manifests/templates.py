@@ -5,6 +5,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from webhook.cli.manifests.flux import with_template
+from webhook.cli.manifests.metadata import namespace_warnings
 from webhook.cli.manifests.pipeline import DocumentResult, DocumentTransform
 from webhook.cli.output.report import ReportEntry, Status, not_an_object_entry
 from webhook.common.findings.file_warnings import FileWarning, Skip
@@ -86,7 +87,8 @@ def _transform_object(
     if kube_object.template_path is None and kube_object.corrected_type:
         return skip(kube_object, f"UnknownType: {_unknown_type_message(kube_object)}")
     if kube_object.template_path is None:
-        return skip(kube_object, f"{Skip.NOT_A_WORKLOAD.code}: {a_kind} has no pod template.")
+        reason = f"{Skip.NOT_A_WORKLOAD.code}: {a_kind} has no pod template."
+        return skip(kube_object, reason, *namespace_warnings(kube_object))
     if in_directory and _is_partial_workload(kube_object):
         return skip(kube_object, f"{Skip.PATCH.code}: {_PARTIAL_OBJECT.format(kind=kube_object.kind)}")
     if not isinstance(kube_object.template, dict):

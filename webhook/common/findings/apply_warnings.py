@@ -21,8 +21,6 @@ class ApplyWarning(WarningKind, Enum):
         "{setting} changes, so new pods cannot join the group that has the data: {advice}",
         (
             "The new pods of a leader group get another ring, ring key, discovery, service, group or organization. "
-            "`kubectl rollout undo` takes the edit back. If the data is on claims, scale to 0 and back. "
-            'To start empty, set `habitat.sh/stateless: "true"`. '
             "See [Move a group to another ring](rings.md#move-a-group-to-another-ring)."
         ),
     )
@@ -58,6 +56,14 @@ class ApplyWarning(WarningKind, Enum):
             "[Which pods are injected?](what-is-injected.md#which-pods-are-injected)"
         ),
     )
+    EDIT_CHANGES_PASSWORD = (
+        "EditChangesPassword",
+        "if the password changes, the rollout stalls until you also put it into the Secret {secret}",
+        (
+            "The members of a PostgreSQL group log in to each other with the password. See [If the Secret gets another "
+            "name](passwords.md#if-the-secret-gets-another-name)."
+        ),
+    )
     SHARED_DATA_FOLDER = (
         "SharedDataFolder",
         "two pods can use one data folder: {advice}",
@@ -80,7 +86,7 @@ class ApplyWarning(WarningKind, Enum):
         "every rollout stops all pods at once, so the data is lost: {advice}, or add a volume",
         (
             "Without a persistent volume, a new member of a leader group can copy the data only from an old one that "
-            'still runs. If the group keeps no data, set `habitat.sh/stateless: "true"`.'
+            "still runs."
         ),
     )
     DATA_IN_VAR = (
@@ -93,8 +99,7 @@ class ApplyWarning(WarningKind, Enum):
         "{package} forms no cluster that lasts in these pods: create one with new --clustered",
         (
             "The members need volumes, host names that they can resolve, and the topology standalone. See [Run a "
-            "service that clusters itself](clustered-services.md). If you want separate pods without lasting data, set "
-            '`habitat.sh/stateless: "true"`.'
+            "service that clusters itself](clustered-services.md)."
         ),
     )
     MEMBERS_START_IN_ORDER = (
@@ -106,6 +111,21 @@ class ApplyWarning(WarningKind, Enum):
         "EditResizesCluster",
         "replicas changes from {old} to {new}: also add or remove these members with the service's own tools",
         "See [What stays your work](clustered-services.md#what-stays-your-work).",
+    )
+    WRITES_NEED_FOLLOWER = (
+        "WritesNeedFollower",
+        "writes need a follower, so none succeeds in a group of one pod: {advice}",
+        "Undo that setting when you add pods.",
+    )
+    GOSSIP_WITHOUT_KEY = (
+        "GossipWithoutKey",
+        "without a ring key, any pod can read and change the configuration: name a Secret in habitat.sh/ring-key",
+        "A pod with its own peers gets no managed key. See [Use your own key](security.md#use-your-own-key).",
+    )
+    FALSE_IS_TEXT = (
+        "FalseIsText",
+        'habitat.sh/config-from-env: templates take the text "false" for true: write `{name}:boolean`',
+        "A variable without a type is text, and Handlebars takes any text that is not empty for true.",
     )
     FEATURE_OFF = (
         "FeatureOff",
@@ -174,12 +194,11 @@ class ApplyWarning(WarningKind, Enum):
     )
     LEADER_CAN_LOSE_DATA = (
         "LeaderCanLoseData",
-        "topology leader: rollouts can lose all data: add a readiness command that checks replication",
+        "topology leader: rollouts can lose all data: {advice}",
         (
-            "A new pod may be Ready before it has copied the data, even if it has a volume. Add a readiness probe "
-            "whose [command checks replication](leader-packages.md#check-replication). If the package's "
-            '`health-check` hook or your HTTP probe already does, set `habitat.sh/checks-replication: "true"`. If the '
-            'group keeps no data, set `habitat.sh/stateless: "true"`, which also turns off the protection of data.'
+            "A new pod may be Ready before it has copied the data, even if it has a volume. See [Check "
+            "replication](leader-packages.md#check-replication). `habitat.sh/stateless` also turns off the protection "
+            "of data."
         ),
     )
     LEADER_PLAN_FAILS = (

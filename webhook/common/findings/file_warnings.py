@@ -24,6 +24,16 @@ class FileWarning(WarningKind, Enum):
         "ImmutableObject",
         "it exists, and its containers cannot change: `kubectl replace --force` deletes it, and creates it again",
     )
+    NAMESPACE_SETTING_IGNORED = (
+        "NamespaceSettingIgnored",
+        "{problem}",
+        "A label or an annotation of a Namespace is no valid [default](policy.md#set-defaults-for-a-namespace).",
+    )
+    LEADER_SHARED = (
+        "LeaderShared",
+        "{others} is also in {group}, so they share one leader and its data: to separate them, set habitat.sh/group",
+        "If that is intended, as in a move to volumes, ignore this warning.",
+    )
     COMMENTS_LOST = (
         "CommentsLost",
         "its comments are lost, because its formatting cannot be preserved",

@@ -966,6 +966,19 @@ class RingCode(FindingKind, Enum):
         ),
         "Remove the setting from user.toml, or from the annotation.",
     )
+    CONFIG_VARIABLE_UNTYPED = (
+        "ConfigVariableUntyped",
+        Severity.NOTE,
+        'A ConfigMap or a Secret gives a setting of habitat.sh/config-from-env the text "false", and not the boolean.',
+        "Append :boolean to the variable in habitat.sh/config-from-env, or :string if a template compares the text.",
+        Trait.REPLACES_PODS,
+    )
+    PASSWORDS_DIFFER = (
+        "PasswordsDiffer",
+        Severity.ERROR,
+        "New members of a PostgreSQL group have another password than their leader, so they cannot log in to it.",
+        f"Put the new password into the leader's Secret, too: {DOCS_URL}/passwords.md#if-the-secret-gets-another-name",
+    )
     CONFIGURATION_STALLS = (
         "ConfigurationStalls",
         Severity.ERROR,

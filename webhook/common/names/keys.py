@@ -17,6 +17,7 @@ FOLLOW_STATUS = PREFIX + "follow-status"
 CONFIG_CHECKSUM = "checksum/habitat-config"
 """The annotation of a pod template with which the controller starts a rollout. Helm's manual uses the same prefix."""
 
+STATELESS = PREFIX + "stateless"
 CHECKS_REPLICATION = PREFIX + "checks-replication"
 INJECTED = PREFIX + "injected"
 LAUNCH_SCRIPT = PREFIX + "launch-script"

@@ -16,9 +16,9 @@ from webhook.diagnosis.explain.resources import (
 )
 from webhook.diagnosis.queries import list_objects
 from webhook.diagnosis.status.budgets import Budgets
-from webhook.diagnosis.status.causes import UnreadyReason
 from webhook.diagnosis.status.clustered import MembersServices
 from webhook.diagnosis.status.nodes import NodeLabels
+from webhook.diagnosis.status.passwords import secrets_to_compare
 from webhook.diagnosis.status.placement import quorums
 from webhook.diagnosis.status.services import Evidence
 from webhook.diagnosis.status.update_strategy import Strategies, successors
@@ -50,8 +50,9 @@ def with_dependencies(
         update_strategies=strategies,
         config_versions=_config_versions(reads, [*configured, *successors(configured, strategies)]),
         missing_secrets=frozenset(name for name, exists in reads.exist(SECRET, required).items() if not exists),
-        unusable_variables=_unusable_variables(reads, observed),
+        passwords=reads.find(SECRET, secrets_to_compare(pods, safeguards), _VALUE_READERS["Secret"]),
     )
+    evidence = _with_variables(evidence, reads, observed)
     groups, client = quorums(pods, evidence), reads.client
     if any(map(majority_node, groups)):
         evidence = replace(evidence, nodes=reads.get("nodes", "usable", partial(_usable_nodes, reads)))
@@ -75,7 +76,7 @@ def _config_versions(reads: Reads, pods: Iterable[RingPod]) -> Versions:
     }
 
 
-def _unusable_variables(reads: Reads, observed: Iterable[ObservedPod]) -> dict[str, list[UnreadyReason]]:
+def _with_variables(evidence: Evidence, reads: Reads, observed: Iterable[ObservedPod]) -> Evidence:
     """Judge the tokens of gateways, and the variables of config-from-env."""
     active = [(pod, guards.variables) for pod, _, guards in observed if guards and not pod.terminating_or_finished]
     used = {Source(kind, pod.namespace, name) for pod, variables in active for kind, name in variables.sources()}
@@ -87,7 +88,11 @@ def _unusable_variables(reads: Reads, observed: Iterable[ObservedPod]) -> dict[s
         values = found[kind][namespace, name]
         return ABSENT if values is None else values
 
-    return {pod.uid: list(variables.problems(partial(find, pod.namespace))) for pod, variables in active}
+    return replace(
+        evidence,
+        unusable_variables={pod.uid: list(each.problems(partial(find, pod.namespace))) for pod, each in active},
+        false_variables={pod.uid: each.false_texts(partial(find, pod.namespace)) for pod, each in active},
+    )
 
 
 def _names(used: Iterable[Source], kind: str) -> list[Name]:

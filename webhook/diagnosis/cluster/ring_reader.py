@@ -1,6 +1,6 @@
 """Build the report on rings from a cluster, for `status`, `ring`, `doctor`, and the dashboard."""
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from functools import partial
@@ -118,14 +118,15 @@ class RingReader:
         listed = (self.reads.get(resource.plural, "all", partial(fetch, resource)) for resource in WITH_ROLLOUTS)
         return [workload for workloads in listed for workload in workloads or ()]
 
-    def _evidence(self, objects: RingObjects, workloads: Iterable[WorkloadObject]) -> Evidence:
+    def _evidence(self, objects: RingObjects, workloads: list[WorkloadObject]) -> Evidence:
         now, pods, services = self.now, [pod.member for pod in objects.pods], objects.services or ()
         quoted = [outage.pods[0] for outage in islice(visible_outages(pods, services, self.scope, now), MAX_LOGS)]
         evidence = self._unready.examine(objects.pods, now, flagged_pods(pods, services), quoted)
         strategies = {each.workload: each.strategy for each in workloads if has_strategy(each.workload)}
         evidence = with_dependencies(evidence, self.reads, objects.pods, self.scope.namespace, strategies)
         needs_controller = any(pod.ring and pod.injected and not pod.terminating_or_finished for pod in pods)
-        return replace(evidence, leases=read_leases(self.reads) if needs_controller else ())
+        single = frozenset(each.workload for each in workloads if each.desired == 1)
+        return replace(evidence, single=single, leases=read_leases(self.reads) if needs_controller else ())
 
     def _next_pod_findings(self, pods: list[RingPod], report: RingReport) -> list[Finding]:
         """Report changes of a namespace or the policy. A ring's Service outlasts the last pod that was injected."""

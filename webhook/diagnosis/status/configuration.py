@@ -9,8 +9,10 @@ from webhook.common.findings.model import Finding, Severity
 from webhook.common.findings.ring_codes import RingCode
 from webhook.common.text import join_names
 from webhook.diagnosis.status.causes import UnreadyReason, missing_reference
+from webhook.diagnosis.status.passwords import password_findings
 from webhook.diagnosis.status.services import Evidence
 from webhook.diagnosis.status.update_strategy import Strategies, has_strategy, successors
+from webhook.diagnosis.variables import describe_false_text
 from webhook.rings.configuration.copies import outdated_sources, pods_needing_rollout
 from webhook.rings.configuration.sources import Source, Versions, by_workload, config_source, pods_of_current_template
 from webhook.rings.core.pods import RingPod, full_name
@@ -30,6 +32,8 @@ def configuration_findings(
     problems = source_findings(next_pods, versions, partial(_missing_secrets, evidence))
     problems += _variable_findings(pods, evidence, name)
     yield from problems
+    yield from _false_text_findings(pods, evidence, name)
+    yield from password_findings(pods, evidence, name)
     irreplaceable = {pod for finding in problems if finding.kind.severity is Severity.ERROR for pod in finding.pods}
     crashing = {pod for group in state.values() if group.crashing for pod in group.crashing.pods.first}
 
@@ -83,6 +87,18 @@ def _variable_findings(
     for reason, found in affected.items():
         message = f"{join_names(list(map(name, found)))}: no new or restarted container can start: {reason.message}"
         yield Finding(reason.cause, message, tuple(map(full_name, found)))
+
+
+def _false_text_findings(
+    pods: Sequence[RingPod], evidence: Evidence, name: Callable[[RingPod], str]
+) -> Iterator[Finding]:
+    affected: dict[str, list[RingPod]] = defaultdict(list)
+    for pod in pods:
+        for variable in evidence.false_variables.get(pod.uid, ()):
+            affected[variable].append(pod)
+    for variable, found in affected.items():
+        message = f"{join_names(list(map(name, found)))}: {describe_false_text(variable)}"
+        yield Finding(RingCode.CONFIG_VARIABLE_UNTYPED, message, tuple(map(full_name, found)))
 
 
 def _missing_secrets(evidence: Evidence, pod: RingPod) -> list[Source]:

@@ -100,7 +100,9 @@ class ClusterFacts:
     def outages(self) -> Mapping[Ring | None, Sequence[Finding]]:
         """The findings about groups and Services that cannot serve, by ring. Their pods can be in several rings."""
         by_ring, services = defaultdict(list), self.services or {}
-        for outage in visible_outages(self.pods, services.values(), self.scope, self.evidence.now):
+        for outage in visible_outages(
+            self.pods, services.values(), self.scope, self.evidence.now, self.evidence.single
+        ):
             ring = outage.pods[0].ring
             by_ring[ring].append(describe_outage(outage, ring.namespace if ring else None, self.evidence))
         leaderless = leaderless_services(self.client_services, services, self.evidence.now)

@@ -1,11 +1,12 @@
 """Report the groups that cannot serve, with the words of their health check and of their service."""
 
 import math
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import cache
 
 from webhook.common.findings.model import Finding, LogExcerpt
+from webhook.common.objects.owners import Workload
 from webhook.diagnosis.status.report import Scope
 from webhook.diagnosis.status.reported import RingService, read_records, read_service_state, read_unready_since
 from webhook.diagnosis.status.service_log import MAX_OUTPUT_LINES, ServiceLog, printable
@@ -20,7 +21,7 @@ _DETECTION_SECONDS = 60.0
 
 
 def visible_outages(
-    pods: Iterable[RingPod], services: Iterable[RingService], scope: Scope, now: float
+    pods: Iterable[RingPod], services: Iterable[RingService], scope: Scope, now: float, single: Container[Workload] = ()
 ) -> Iterator[Outage]:
     """Yield the outages, except those of leader groups whose leader may serve in a namespace that was not read."""
     by_ring = {service.ring_of(raw): raw for raw in services}
@@ -33,6 +34,7 @@ def visible_outages(
         now,
         lambda pod: unready_since(pod.ring).get(workload_key(pod), math.inf) if pod.ring else math.inf,
         is_prompt=True,
+        single=single,
     ):
         pod = outage.pods[0]
         if pod.leader_label or not (pod.has_leader_topology and pod.ring and scope.is_partial(pod.ring)):

@@ -9,14 +9,14 @@ from typing import Any
 from webhook.admission.clustered import Clustering, read_clustering
 from webhook.admission.protection import InjectedPod, Protection, asks_supervisor
 from webhook.common.objects.image_reference import ImageReference
-from webhook.common.objects.raw import containers_of, mapping, objects, sequence, string
+from webhook.common.objects.raw import annotations_of, containers_of, mapping, objects, sequence, string
 from webhook.common.objects.secrets import secret_names
 from webhook.diagnosis.old_pods import OldTraits
 from webhook.diagnosis.status.image import ImageAdvice, read_image_advice
 from webhook.diagnosis.status.volume_owner import MountedFolders, read_mounted_folders
 from webhook.diagnosis.variables import ConfigVariables
 from webhook.inject import eviction, known_scripts, launch_obstacles, record, saved_state
-from webhook.inject.annotations.config_from_env import template_variables
+from webhook.inject.annotations.config_from_env import CONFIG_FROM_ENV, template_variables
 from webhook.inject.annotations.options import BY_NAME
 from webhook.inject.annotations.supervisor_env import config_variable
 from webhook.inject.annotations.variables import referenced_names
@@ -131,6 +131,7 @@ def read_safeguards(pod: Mapping[str, Any], injected: InjectedPod, ring_pod: Rin
     spec = mapping(pod, "spec")
     keeps_saved_state = saved_state.is_on_volume(container, spec) and not launch.renews_member_id
     variables = template_variables(string(config, "value")) if launch.fills_config else []
+    entries = string(annotations_of(pod), CONFIG_FROM_ENV).replace(",", " ").split()
     secrets.update(_secrets_behind((variable.name for variable in variables), container))
     hook = known_scripts.of_pre_stop_hook(mapping(mapping(container, "lifecycle"), "preStop"), injection)
     words = [*sequence(container, "command"), *sequence(container, "args")]
@@ -152,7 +153,7 @@ def read_safeguards(pod: Mapping[str, Any], injected: InjectedPod, ring_pod: Rin
         config_secrets=frozenset(secrets - {""}),
         secrets=frozenset(secret_names(pod)) - {ring_pod.key.secret, *_managed_secrets(ring_pod)},
         required_secrets=_required_secrets(container, ring_pod),
-        variables=ConfigVariables.read(variables, container, has_own_token=not ring_pod.gateway.managed_token),
+        variables=ConfigVariables.read(variables, container, entries, has_own_token=not ring_pod.gateway.managed_token),
         stop_seconds=hook.stop_seconds or launch.stop_seconds,
         bound_groups=frozenset(match[1] for word in words if (match := _GROUP_BIND.fullmatch(str(word)))),
         has_open_gateway=not (ring_pod.gateway.has_token or _CLOSED_GATEWAY.search(" ".join(map(str, words)))),

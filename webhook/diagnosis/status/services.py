@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from webhook.admission.protection import ReadinessSource
 from webhook.common.findings.model import Finding, FindingKind, LogExcerpt
 from webhook.common.findings.ring_codes import RingCode
+from webhook.common.objects.owners import Workload
 from webhook.common.text import join_names
 from webhook.diagnosis.status.budgets import UNREADY_POLICY, Budget, Budgets
 from webhook.diagnosis.status.causes import UnreadyReason
@@ -20,6 +21,7 @@ from webhook.diagnosis.status.replication import describe_risk, has_health_hook
 from webhook.diagnosis.status.safeguards import Safeguards
 from webhook.diagnosis.status.service_log import ServiceLog
 from webhook.diagnosis.status.update_strategy import Strategies
+from webhook.diagnosis.variables import Values
 from webhook.rings.binds.bound_services import BoundService
 from webhook.rings.configuration.sources import Versions
 from webhook.rings.core.pods import RingPod, full_name
@@ -87,7 +89,16 @@ class Evidence:
     unusable_variables: Mapping[str, Sequence[UnreadyReason]] = field(default_factory=dict)
     """Why the container of a pod would not get the variables of habitat.sh/config-from-env at its next start."""
 
+    false_variables: Mapping[str, Sequence[str]] = field(default_factory=dict)
+    """Those of them that have no type, and the text "false"."""
+
+    passwords: Mapping[tuple[str, str], Values | None] = field(default_factory=dict, repr=False)
+    """The content of each `Protection.password_secret` that could be read, if a group has several of them."""
+
     update_strategies: Strategies = field(default_factory=dict)
+
+    single: frozenset[Workload] = frozenset()
+    """The workloads that request exactly one pod."""
 
     refused_writes: Mapping[str, Sequence[RefusedWrite]] = field(default_factory=dict)
     """The writes of the ring controller that the API server refuses, by the uid of the owner of the pods concerned."""

@@ -6,7 +6,7 @@ starts without its values.
 """
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple
 
 import orjson
@@ -57,7 +57,7 @@ class Variable(NamedTuple):
 
 def build_template(options: Options) -> str:
     """Return the template for a pod. Raises ValueError, whose message says why there is none."""
-    config = _parse_config(options.config) if options.config else {}
+    config = parse_config(options.config) if options.config else {}
     for key, variable in _entries(options):
         *tables, last = key.split(".")
         table: Any = config
@@ -85,14 +85,20 @@ def setting_keys(annotation: str) -> list[str]:
     return [key for key, equals in re.findall(r"([\w.-]+)(=?)", annotation) if equals]
 
 
+def untyped_names(entries: Iterable[str]) -> list[str]:
+    """Return the variables of the entries that name no type, so that their author may not expect text."""
+    return list(dict.fromkeys(entry.partition("=")[2] for entry in entries if ":" not in entry))
+
+
 def _entries(options: Options) -> Iterator[tuple[str, Variable]]:
     for entry in options.config_from_env:
         key, _, variable = entry.partition("=")
         name, _, kind = variable.partition(":")
-        yield key, Variable(name, kind)
+        yield key, Variable(name, "" if kind == "string" else kind)
 
 
-def _parse_config(text: str) -> dict[str, Any]:
+def parse_config(text: str) -> dict[str, Any]:
+    """Return the settings in a value of `habitat.sh/config`. Raises ValueError."""
     config: dict[str, Any] = orjson.loads(text) if text.lstrip().startswith("{") else rtoml.loads(text)
     return config
 

@@ -96,9 +96,9 @@ META = pattern_kind(
     max_length=2048,
 )
 SETTING_FROM_ENV = pattern_kind(
-    r"[A-Za-z0-9_][A-Za-z0-9_-]*(?:\.[A-Za-z0-9_-]+)*=[A-Za-z_][A-Za-z0-9_]*(?::boolean|:number)?",
+    r"[A-Za-z0-9_][A-Za-z0-9_-]*(?:\.[A-Za-z0-9_-]+)*=[A-Za-z_][A-Za-z0-9_]*(?::boolean|:number|:string)?",
     "a key=VARIABLE pair",
-    "allowed: key=VARIABLE, key=VARIABLE:boolean or key=VARIABLE:number; a variable has only letters, digits and _",
+    "allowed: key=VARIABLE, with :boolean, :number or :string after it; a variable has only letters, digits and _",
     max_length=255,
 )
 

@@ -142,8 +142,8 @@ class Options:
     checks_replication: bool | None = option(
         kinds.BOOLEAN,
         "true: the package's health-check hook, or your own readiness probe, fails until a follower has caught up with "
-        "its leader. Unset: only a readiness probe that runs your own command is taken to do so.",
-        becomes="whether slow followers can count as passive, and whether you are warned that data can be lost",
+        "its leader. A new leader group needs this, `stateless`, or the readiness command that `new` has for Redis.",
+        becomes="whether slow followers can count as passive, and whether a leader group is admitted",
         example="true",
         scope=("pod",),
         since="0.2",
@@ -237,6 +237,7 @@ class Options:
         kinds.list_of(kinds.SETTING_FROM_ENV, max_items=64),
         "Up to 64 settings that get the text of a variable of the container, such as one from a key of a Secret. "
         "For another type, write `key=VARIABLE:boolean` or `key=VARIABLE:number`. "
+        "The text `false` needs `:boolean`, or `:string` to stay text. "
         "Values in `config-secret` or `config-map` take precedence.",
         becomes="env HAB_<PACKAGE> and HAB_LAUNCH_BINARY, a mounted script",
         example="node.name=POD_NAME",

@@ -17,7 +17,7 @@ from dataclasses import replace
 
 import rtoml
 
-from webhook.common.names.keys import HOOKS_FOLDER, PREFIX, USER_TOML
+from webhook.common.names.keys import CHECKS_REPLICATION, HOOKS_FOLDER, PREFIX, STATELESS, USER_TOML
 from webhook.common.objects.raw import mapping, sequence, string
 from webhook.common.plans.model import Setup
 from webhook.common.runtime.errors import CommandError
@@ -95,14 +95,14 @@ def complete(
     check_secrets(workload, existing)
     has_own_probe = _has_own_probe(running)
     workload = with_maintenance(replace(workload, has_own_probe=has_own_probe), flags, existing)
+    annotations = {**_statements(workload, running), **shape_annotations(description, workload, running)}
     workload = replace(
         workload,
         ready_command=workload.ready_command or ("" if has_own_probe else workload.setup.ready_command),
         variables=(*workload.variables, *preset_variables(description, workload)),
         storage_class=existing.storage_class if existing.has_default_class is False else None,
         plan_annotations={
-            name: running.option(name.removeprefix(PREFIX)) or value
-            for name, value in shape_annotations(description, workload, running).items()
+            name: running.option(name.removeprefix(PREFIX)) or text for name, text in annotations.items()
         },
         gateway_auth=gateway_auth(workload, existing),
         config_update=_config_update(workload, running),
@@ -206,6 +206,17 @@ def _env_settings(description: Description, workload: WorkloadOptions, running: 
     ports = {port.setting: declared.get(names.get(port.number)) for port in description.ports}
     keys = setting_keys(workload.config_from_env or running.option("config-from-env"))
     return {split_path(key): ports.get(key) or FROM_VARIABLE for key in keys}
+
+
+def _statements(flags: WorkloadOptions, running: StoredWorkload) -> dict[str, str]:
+    """Return what the flags say about the data of a leader group. A group that runs with them needs no rollout."""
+    name = CHECKS_REPLICATION if flags.ready_command else STATELESS
+    is_stated = flags.ready_command or (flags.declines_storage and not flags.keeps_data and not flags.has_own_probe)
+    is_same_kind = running.is_leader_group and (running.kind == "StatefulSet") == flags.has_claims
+    runs_without = is_same_kind and running.ready_command == flags.ready_command
+    is_wanted = not runs_without or running.option(name.removeprefix(PREFIX))
+    contradicts = not flags.ready_command and running.option("checks-replication")
+    return {name: "true"} if flags.leader and is_stated and is_wanted and not contradicts else {}
 
 
 def _has_own_probe(running: StoredWorkload) -> bool:

@@ -1,14 +1,20 @@
-"""Refuse a manifest that is known to lose data, or to have a public password.
+"""Refuse a manifest that the webhook would refuse, or that the package or the cluster shows to be as harmful.
 
 A workload that already runs in such a way still gets its manifest, and `data_notes` names the risk.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from webhook.admission.workloads import hazards_of
+from webhook.common.findings.apply_warnings import ApplyWarning
+from webhook.common.findings.hazards import HazardText
 from webhook.common.findings.links import DOCS_URL, MOVE_TO_VOLUME
+from webhook.common.findings.warning import with_code
 from webhook.common.objects.volumes import data_folder, is_persistent, outlives_pod
 from webhook.common.runtime.errors import CommandError
+from webhook.inject.annotations.context import ONLY_DEFAULT_RING, InjectionContext
+from webhook.inject.workloads import KubeObject
 from webhook.packages.generator.comparison import replaces_pods
 from webhook.packages.generator.data_notes import better_shape, development_cure, development_problem, joins_group
 from webhook.packages.generator.existing import Existing, StoredWorkload
@@ -60,34 +66,47 @@ def check_manifest(
 ) -> None:
     """Raise CommandError for the first loss. `document` is the printed workload."""
     running = existing.workload
+    hazards = _hazards(document, existing)
     problems = (
-        *_leader_problems(description, workload, existing),
+        *filter(None, (_in_terms_of_flags(hazard, description, workload, running) for hazard in hazards)),
         *_split_problems(description, workload, running),
         *(() if running or existing.orphaned_claim else _problems_of_new(description, workload)),
         *_only_copy_problems(description, workload, existing, document),
+        *(f"the webhook would refuse the manifest: {with_code(hazard.with_cure)}" for hazard in hazards),
     )
     if problems:
         raise CommandError(problems[0])
 
 
-def _leader_problems(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
-    running, package = existing.workload, description.package
-    if workload.defect and not (running.is_leader_group or (existing.has_only_claims and workload.package_hooks)):
+def _hazards(document: Mapping[str, Any], existing: Existing) -> Sequence[HazardText]:
+    """Return the hazards that the manifest introduces. Claims that are left need the hooks that they had."""
+    running = existing.workload
+    printed, before = (KubeObject(raw, (), "apps/v1", document["kind"]) for raw in (document, running.raw))
+    context = InjectionContext(existing.namespace or "default", implicit_rings=ONLY_DEFAULT_RING)
+    hazards = hazards_of(printed, before if running.kind == printed.kind else None, context)
+    return [each for each in hazards if not (existing.has_only_claims and each.kind is ApplyWarning.LEADER_PLAN_FAILS)]
+
+
+def _in_terms_of_flags(
+    hazard: HazardText, description: Description, workload: WorkloadOptions, running: StoredWorkload
+) -> str:
+    """Describe a hazard that a flag cures, or return "" for any other."""
+    package, cluster = description.package, workload.plan.cluster
+    if hazard.kind is ApplyWarning.LEADER_PLAN_FAILS:
         if running or not workload.plan.leader.hooks:
             cure = workload.plan.remedy if running else "Remove --topology leader to run one pod with a volume"
         else:
             cure = "Remove --package-hooks"
-        yield f"{package} does not work as a leader group: {workload.defect}. {cure.removesuffix('.')}"
-    has_no_data = workload.declines_storage and not workload.keeps_data
-    runs_like_that = running.is_leader_group and not running.ready_command
-    if workload.risks_data and not (workload.defect or workload.plan.cluster or has_no_data or runs_like_that):
+        return f"{package} does not work as a leader group: {workload.defect}. {cure.removesuffix('.')}"
+    if hazard.kind is ApplyWarning.LEADER_CAN_LOSE_DATA and workload.risks_data and not cluster:
         way = "" if workload.keeps_data else ". If the group keeps no data, add --storage none instead"
-        yield (
+        return (
             "a rollout or a drain could lose all data of this group, because a new pod would be Ready before it has "
             "copied the data. Add --ready-command with a command that succeeds only when the pod has caught up with "
             f"the leader, such as the package's health-check hook if that checks it{way} "
             f"({DOCS_URL}/leader-packages.md#check-replication)"
         )
+    return ""
 
 
 def _split_problems(description: Description, workload: WorkloadOptions, running: StoredWorkload) -> Iterator[str]:

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from webhook.common.commands import Quoted, command
-from webhook.common.names.keys import CHECKS_REPLICATION
+from webhook.common.names.keys import CHECKS_REPLICATION, STATELESS
 from webhook.common.plans.model import UNKNOWN_PLAN, Cluster, DurableFormat, Password, Plan, Setting, Setup, Variable
 from webhook.packages.generator.setting_paths import SettingPath, Settings, flatten, nest, parse_settings, split_path
 from webhook.packages.hooks import hook_files
@@ -252,7 +252,8 @@ class WorkloadOptions:
     def risks_data(self) -> bool:
         """Whether a rollout of this leader group can lose all of its data, with volumes or without."""
         has_probe = bool(self.ready_command) or self.has_own_probe
-        return self.leader and not has_probe and self.setup.annotations.get(CHECKS_REPLICATION) != "true"
+        is_stated = self.setup.annotations.get(CHECKS_REPLICATION) == "true" or STATELESS in self.plan_annotations
+        return self.leader and not has_probe and not is_stated
 
     def is_in_development_mode(self, description: Description) -> bool:
         """Return whether the service is known to keep its data only in memory."""

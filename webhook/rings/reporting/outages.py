@@ -9,7 +9,7 @@ pods and new symptoms do not move. `_deadline` can end it sooner, if the present
 
 import math
 from collections import defaultdict
-from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Container, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from enum import Enum
 from functools import cache
@@ -105,11 +105,13 @@ def find_outages(
     remembered: Callable[[RingPod], float] = lambda _: math.inf,
     *,
     is_prompt: bool = False,
+    single: Container[Workload] = (),
 ) -> Iterator[Outage]:
     """Yield the outages among the pods of any number of rings. `now` is in seconds since the epoch.
 
     `remembered` returns since when the controller has seen no Ready pod in the workload of a pod. `is_prompt` is for a
-    person who asks now: a leader that has failed alone then gets no time, although it is too early for an alert.
+    person who asks now: a leader that has failed alone then gets no time, although it is too early for an alert. Nor
+    does a leader that waits for a follower, if its workload is among those with a `single` replica.
     """
     if all(pod.ready and not pod.leader_label for pod in pods):
         return
@@ -132,6 +134,12 @@ def find_outages(
         elif is_prompt and (leader := _failed_alone(members, record)):
             successor = _successor(Symptom.LEADER_NOT_READY, members, record)
             yield Outage(Symptom.LEADER_NOT_READY, [leader], successor=successor)
+        elif len(active) == 1 and active[0].workload in single and _waits_for_follower(active[0], record, summary):
+            yield Outage(Symptom.NO_FOLLOWER, active, record.synchronous)
+
+
+def _waits_for_follower(pod: RingPod, record: Record, summary: GroupSummary) -> bool:
+    return serves_writes(pod) and (record.synchronous or summary.needs_follower)
 
 
 def _failed_alone(members: Sequence[RingPod], record: Record) -> RingPod | None:
