@@ -90,8 +90,9 @@ def test_false_without_a_type_is_noted(api, entry, value, count):
     ids=["another password", "the same", "unreadable at first", "unreadable"],
 )
 def test_member_with_another_password_than_its_leader_is_an_error(api, new, age, verb):
-    options = {"service": "postgresql15", "package": "core/postgresql15", "topology": "leader"}
-    members = [pods(2, ready=not n, age=age, container={"args": ["--config-from=/a"]}, **options)[n] for n in range(2)]
+    container = {"image": "core/postgresql15", "args": ["--config-from=/a"]}
+    options = {"service": "postgresql15", "topology": "leader"}
+    members = [pods(2, ready=not n, age=age, container=container, **options)[n] for n in range(2)]
     members[0]["metadata"]["labels"]["habitat.sh/leader"] = "true"
     for member, secret in zip(members, ("old", "new"), strict=True):
         member["spec"]["volumes"].append({"name": "login", "secret": {"secretName": secret}})
