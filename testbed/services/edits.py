@@ -127,7 +127,7 @@ def _move(run: Run, result: Result, options: tuple[str, ...], setting: str, way:
             group.workload.kubectl("rollout", "restart", group.workload.reference)
         else:
             group.workload.annotations[setting] = "other"
-            group.workload.apply()
+            group.workload.apply_during_rollout()
         _leave_stall(run, group, result, old, way, group.workload.address("-leader"))
 
 
@@ -139,7 +139,7 @@ def _move_without_controllers(run: Run, result: Result) -> None:
     with _judged(group, result) as old:
         workload.annotations["habitat.sh/group"] = "other"
         workload.spec["template"]["spec"]["initContainers"] = [delay]
-        workload.apply()
+        workload.apply_during_rollout()
         until("status to report the stall", lambda: _advice(run), 60, POLL_SECONDS)
         until("the new pod's address", lambda: all(pod.address for pod in group.pods()), 60, POLL_SECONDS)
         time.sleep(PEERS_SECONDS)

@@ -160,9 +160,8 @@ def _move(run: Run) -> None:
         subprocess.run(command, shell=True, check=True, env=variables, cwd=folder, stdout=subprocess.DEVNULL)
 
     password = f"--config=superuser.password = {json.dumps(postgresql.PASSWORD)}"
-    old = start(
-        run.new(POSTGRESQL, *_OPTIONS, "--package-hooks", "--replicas=1", password, tree=tree_of(LAST_RELEASE)), 1
-    )
+    earlier = run.new(POSTGRESQL, *_OPTIONS, "--package-hooks", "--replicas=1", password, tree=tree_of(LAST_RELEASE))
+    old = start(earlier.mark_restored(), 1)
     old.fill()
     workload = run.new(POSTGRESQL, *_OPTIONS, "--name=moved", "--group=moved")
     postgresql.prepare(workload)

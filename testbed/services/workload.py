@@ -1,6 +1,7 @@
 """Create a workload with `habitat-webhook new`, and operate it as its owner would."""
 
 import contextlib
+import json
 import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
@@ -14,6 +15,7 @@ from testbed.node.pods import Manifest, Pods
 from testbed.releases import LAST_RELEASE
 from testbed.services.packages import PUBLIC_REDIS
 from testbed.services.product import Product, tree_of
+from webhook.common.names.keys import CHECKS_REPLICATION, RESTORE_LABEL
 
 REPLICAS = 3
 LEADER, FOLLOWER = "habitat.sh/leader", "habitat.sh/follower"
@@ -136,6 +138,7 @@ class Workload:
         workload = cls(product, namespace, list(parse(product.manifests(ident, *common, *options, tree=tree))))
         if _NO_CHECK in common:
             del workload.container["readinessProbe"]
+            workload.mark_restored().annotations.pop(CHECKS_REPLICATION, None)
             workload.annotations["habitat.sh/ready-port"] = str(workload.container["ports"][0]["containerPort"])
         return workload
 
@@ -159,6 +162,26 @@ class Workload:
 
     def apply(self) -> None:
         Pods(self.product.cluster, self.namespace).apply(self.manifests)
+
+    def apply_during_rollout(self) -> None:
+        """Apply an edit that the webhook would refuse, while a held rollout makes it look like an undo."""
+
+        def hold(*, is_held: bool, **spec: Manifest) -> None:
+            partition = {"updateStrategy": {"rollingUpdate": {"partition": 99 * is_held}}}
+            fields = {"paused": is_held} if self.kind == "deployment" else partition
+            self.kubectl("patch", self.reference, "--type=merge", f"--patch={json.dumps({'spec': fields | spec})}")
+
+        hold(is_held=True, template={"metadata": {"annotations": {"example.com/held": "true"}}})
+        generations = ("get", self.reference, "-o", "jsonpath={.metadata.generation} {.status.observedGeneration}")
+        until("the held rollout", lambda: len(set(self.kubectl(*generations).split())) == 1)
+        self.apply()
+        hold(is_held=False)
+
+    def mark_restored(self) -> Workload:
+        """Let the webhook admit a hazard, as in a workload from a backup of an earlier release."""
+        (workload,) = (manifest for manifest in self.manifests if manifest["kind"].lower() == self.kind)
+        workload["metadata"].setdefault("labels", {})[RESTORE_LABEL] = "earlier"
+        return self
 
     def patch(self, path: str, changes: Manifest) -> None:
         """Send a merge patch, which takes less CPU time than kubectl."""

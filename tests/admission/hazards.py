@@ -51,15 +51,14 @@ def _by_stopping(code: str, edit: str) -> Hazard:
 _STATELESS, _CHECKS = 'habitat.sh/stateless: "true"', 'habitat.sh/checks-replication: "true"'
 _PING = {"name": "redis", "image": "core/redis", "readinessProbe": {"exec": {"command": ["redis-cli", "ping"]}}}
 _REDIS = {"habitat.sh/service": "redis"}
+_PINGED = workload(annotations=STATEFUL_LEADER | _REDIS, replicas=3, pod={"containers": [_PING]})
 _FENCED = {"service": "redis", "package": "core/redis", "config": "min-slaves-to-write = 1"}
 _ON_CLAIM = SERVICE | _REDIS | {"habitat.sh/package": "core/redis", "habitat.sh/data-claim": "data"}
 
 HAZARDS = {
     "only the topology": _by_line("LeaderCanLoseData", CASES["a leader that can lose data"], _STATELESS),
-    "any readiness command": _by_line(
-        "LeaderCanLoseData",
-        workload(annotations=STATEFUL_LEADER | _REDIS, replicas=3, pod={"containers": [_PING]}),
-        _CHECKS,
+    "any readiness command": _by_line("LeaderCanLoseData", _PINGED, _CHECKS)._replace(
+        safe=annotated(_PINGED, stateless="true")
     ),
     "plan": _by_line("LeaderPlanFails", CASES["a plan that fails as a leader group"], _STATELESS),
     "rollout": _by_line("RolloutStopsAllCopies", CASES["a rollout that stops all copies"], _STATELESS),

@@ -7,12 +7,28 @@ import pytest
 from testbed.processes.command_line import inject
 from testbed.samples.pods import env, patched
 from tests.admission.hazards import EDIT_HAZARDS, HAZARDS, annotated, scaled
-from tests.admission.workloads import CASES, SERVICE, postgresql, review_workload, with_debug, with_fields, workload
+from tests.admission.test_edits import DATA_FOLDER, mounted, with_container
+from tests.admission.workloads import (
+    CASES,
+    SERVICE,
+    postgresql,
+    review_workload,
+    stateful_set,
+    with_debug,
+    with_fields,
+    workload,
+)
 from webhook.common.findings.hazards import CURES
+from webhook.diagnosis.before_apply import REFUSED_IF_NEW
 
 UNSAFE = CASES["a leader that can lose data"]
 SAFE = annotated(UNSAFE, stateless="true")
 OWNER = {"apiVersion": "flagger.app/v1beta1", "kind": "Canary", "name": "web", "uid": "1", "controller": True}
+PINGED = HAZARDS["any readiness command"]
+
+
+def mysql(image):
+    return with_container(stateful_set({"service": "mysql"}), image=image)
 
 
 def test_each_hazard_has_a_case():
@@ -25,13 +41,30 @@ def test_each_hazard_has_a_case():
         (UNSAFE | {"metadata": {"name": "web", "ownerReferences": [OWNER]}}, None),
         (UNSAFE, annotated(UNSAFE, group="not valid")),
         (UNSAFE, SAFE | {"status": {"replicas": 4, "updatedReplicas": 1}}),
+        (UNSAFE, annotated(UNSAFE, inject="false")),
+        (PINGED.unsafe, PINGED.cured),
+        (mysql("example.com/core/mysql"), mysql("example.com/database")),
+        (mounted(DATA_FOLDER, subPath="service"), mounted(DATA_FOLDER)),
         (postgresql(replicas=1), postgresql(replicas=0)),
         (postgresql({"config-secret": "settings"}, replicas=1), None),
         (postgresql({"config-from-env": "synchronous=POD_NAME:boolean"}, replicas=1), None),
         (CASES["a claim in a rolling update"], None),
         (annotated(with_fields(envFrom=[{"secretRef": {"name": "a"}}]), peer="10.0.0.1"), None),
     ],
-    ids=["copy", "repair", "undo", "return from 0", "user.toml", "variable", "unknown service", "key in envFrom"],
+    ids=[
+        "copy",
+        "repair",
+        "undo",
+        "off switch",
+        "rollback",
+        "image",
+        "subPath",
+        "return from 0",
+        "user.toml",
+        "variable",
+        "unknown service",
+        "key in envFrom",
+    ],
 )
 def test_hazard_that_may_run_already_or_is_a_guess_is_a_warning(manifest, before):
     decision = review_workload(manifest, before=before).decision
@@ -43,23 +76,27 @@ def test_workload_with_one_hazard_cannot_add_another():
     assert decision.problems == ("GossipWithoutKey",)
 
 
+def test_group_with_an_undeclared_command_cannot_drop_it():
+    dropped = with_container(PINGED.unsafe, readinessProbe=None)
+    assert review_workload(dropped, before=PINGED.unsafe).decision.problems == ("LeaderCanLoseData",)
+
+
 def test_label_of_a_restore_excuses_no_later_edit():
     restored = {"metadata": {"name": "web", "labels": {"velero.io/restore-name": "a"}}}
     assert review_workload(UNSAFE | restored, before=SAFE | restored).decision.decision == "deny"
 
 
 @pytest.mark.parametrize("hazard", HAZARDS.values(), ids=HAZARDS)
-def test_inject_refuses_a_new_workload_but_no_running_one_and_no_pod(hazard):
-    refused = inject(text := json.dumps(hazard.unsafe))
-    assert (refused.exit_code, refused.stdout) == (1, "")
-    assert (hazard.line in refused.stderr, f"add --ignore {hazard.code}" in refused.stderr) == (True, True)
-    assert inject(text, "--ignore", hazard.code).exit_code == inject(json.dumps(hazard.cured)).exit_code == 0
+def test_inject_names_the_line_and_fails_only_with_strict(hazard):
+    lenient, strict = inject(text := json.dumps(hazard.unsafe)), inject(text, "--strict")
+    assert (lenient.exit_code, strict.exit_code, strict.stdout) == (0, 1, "")
+    assert (hazard.line in strict.stderr, REFUSED_IF_NEW in strict.stderr) == (True, True)
     live = annotated(hazard.unsafe, ring="a") | {"metadata": {"name": "web", "uid": "1"}}
-    assert inject(json.dumps(live)).exit_code == 0
+    assert not any(REFUSED_IF_NEW in inject(json.dumps(each)).stderr for each in (live, hazard.cured))
 
 
 def test_injected_template_is_judged_like_its_source():
-    injected = json.loads(inject(json.dumps(UNSAFE), "--ignore", "LeaderCanLoseData").stdout)
+    injected = json.loads(inject(json.dumps(UNSAFE)).stdout)
     assert review_workload(injected).decision.problems == ("LeaderCanLoseData",)
 
 

@@ -139,18 +139,19 @@ def test_hazard_is_refused_until_its_line_is_added(env: Environment, name: str) 
         env.kubectl("delete", "-f", "-", document=hazard.safe)
 
 
-@pytest.mark.parametrize("name", HAZARDS)
-def test_workload_with_a_hazard_is_restored_released_and_scaled(env: Environment, name: str) -> None:
-    manifest = copy.deepcopy(HAZARDS[name].unsafe)
+@pytest.mark.parametrize("case", HAZARDS)
+def test_workload_with_a_hazard_is_restored_released_and_scaled(env: Environment, case: str) -> None:
+    manifest = copy.deepcopy(HAZARDS[case].unsafe)
+    name = f"{manifest['kind']}/web"
     manifest["metadata"]["labels"] = {"velero.io/restore-name": "backup-1"}
     try:
         assert env.kubectl("create", "-f", "-", document=manifest)[0] == 0
-        del manifest["metadata"]["labels"]
+        manifest["metadata"]["labels"] = None
         manifest["spec"]["template"]["spec"]["containers"][0]["image"] += "@sha256:" + "0" * 64
         for document in (manifest, scaled(manifest, 5), scaled(manifest, 0), manifest):
-            code, output = env.kubectl("replace", "-f", "-", document=document)
+            code, output = env.kubectl("patch", name, "--type=merge", f"--patch={json.dumps(document)}")
             assert code == 0, output
-        assert env.kubectl("rollout", "restart", f"{manifest['kind']}/web")[0] == 0
+        assert env.kubectl("rollout", "restart", name)[0] == 0
     finally:
         env.kubectl("delete", "-f", "-", document=manifest)
 
@@ -346,7 +347,7 @@ def test_golden_files_cover_every_declared_warning() -> None:
     output = "\n".join(path.read_text() for path in TEXTS.iterdir())
     for check in ALL_CHECKS:
         pattern = re.sub(r"\\\{\w+\\\}", ".*", re.escape(check.meaning))
-        assert re.search(f"^Warning: {pattern}$", output, re.MULTILINE), check.code
+        assert re.search(rf"^Warning: {pattern}$|{check.code}: {pattern}\. ", output, re.MULTILINE), check.code
 
 
 def test_no_warning_exceeds_the_recommended_length() -> None:

@@ -116,7 +116,7 @@ def waiting_for_ring(options=None, **container):
 
 
 def warnings_at_apply(manifests: str) -> list[str]:
-    """Return the warnings about the workloads among some manifests, in a namespace that is enabled.
+    """Return the warnings about the workloads among some manifests, and what refuses them, in an enabled namespace.
 
     Each workload is created, and then applied again, scaled, and given another image.
     """
@@ -133,8 +133,7 @@ def warnings_at_apply(manifests: str) -> list[str]:
                     settings=EngineSettings(shared_rings=frozenset({"shared.habitat-infra"})),
                 )
                 decision = validate_workload(request, context).decision
-                assert not decision.problems
-                warnings |= dict.fromkeys(decision.warnings)
+                warnings |= dict.fromkeys((*decision.problems, *decision.warnings))
     return list(warnings)
 
 

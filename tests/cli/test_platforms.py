@@ -16,6 +16,7 @@ from testbed import ROOT
 STUBS = Path(mypy.__file__).parent / "typeshed/stdlib"
 FOR_UNIX = (
     "webhook/admission/server/run.py",
+    "webhook/admission/server/shared_policy.py",
     "webhook/admission/server/worker.py",
     "webhook/controller/rounds/connections.py",
     "webhook/common/runtime/signals.py",

@@ -20,9 +20,9 @@ from webhook.admission.server.app import create_app
 from webhook.admission.server.metrics import ServeMetrics
 from webhook.admission.server.reviewer import Reviewer
 from webhook.common.findings.apply_warnings import ApplyWarning
-from webhook.common.findings.hazards import CURES
 from webhook.common.names.rings import shared_rings
 from webhook.common.runtime.log import Log
+from webhook.diagnosis.before_apply import REFUSED_IF_NEW
 from webhook.inject.annotations.context import EngineSettings, InjectionContext
 from webhook.inject.namespaces import Namespace
 from webhook.inject.workloads import iter_objects
@@ -44,7 +44,7 @@ def file_workloads() -> Iterator[dict[str, Any]]:
             yield from (dict(item.value) for item in iter_objects(document) if item.group in ("apps", "batch"))
 
 
-ONLY_IN_COMMANDS = re.compile("^the webhook refuses|^MembersNotResolved|so they share one leader")
+ONLY_IN_COMMANDS = re.compile("[Tt]he webhook refuses|^MembersNotResolved|so they share one leader")
 """A review refuses instead of warning, and sees no other objects."""
 
 
@@ -98,10 +98,8 @@ def test_commands_print_the_warnings_of_validate(monkeypatch: pytest.MonkeyPatch
         for manifest, of_inject, of_explain in zip(manifests, injected, explained, strict=True):
             response = servers[label].validate(manifest)
             expected, refusal = response.get("warnings", []), response.get("status", {}).get("message", "")
-            hazards = [text for text in of_explain["warnings"] if text.endswith(tuple(CURES.values()))]
-            assert (len(hazards), all(text in refusal for text in hazards)) == (refusal.count("/warnings.md#"), True)
-            of_explain["warnings"] = [text for text in of_explain["warnings"] if text not in hazards]
-            of_inject[:] = [line for line in of_inject if line.partition(": ")[2] not in hazards]
+            hazards = [text.partition(f" {REFUSED_IF_NEW}") for text in of_explain["warnings"]]
+            assert [text in refusal for text, found, _ in hazards if found] == [True] * refusal.count("/warnings.md#")
             for line, text in zip(of_inject, of_explain["warnings"], strict=True):
                 assert text in (line, line.partition(": ")[2]), manifest  # The line begins with the code.
             assert [text for text in of_explain["warnings"] if not ONLY_IN_COMMANDS.search(text)] == expected, manifest
@@ -111,7 +109,7 @@ def test_commands_print_the_warnings_of_validate(monkeypatch: pytest.MonkeyPatch
     )
 
 
-@pytest.mark.parametrize("name", ["too little time to stop", "a time window without times"])
+@pytest.mark.parametrize("name", ["a leader that can lose data", "a time window without times"])
 def test_warning_or_refusal_of_validate_fails_only_with_strict(name: str) -> None:
     text = json.dumps(CASES[name])
     lenient, strict = inject(text), inject(text, "--strict")

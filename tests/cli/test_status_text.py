@@ -276,16 +276,16 @@ def test_json_does_not_call_an_address_dead_that_it_cannot_judge() -> None:
 
 
 def test_status_prints_the_documented_example() -> None:
-    settings = {"ring_key": "managed", "config_map": "web", "generation": "5d41402abc4b2a76"}
+    settings = {"ring": "web", "ring_key": "managed", "config_map": "web", "generation": "5d41402abc4b2a76"}
     members = [
         a_ring_pod("web-1", "10.244.1.4", peers=["10.244.2.7", "10.244.1.9"], age=259_200, **settings),
         a_ring_pod("web-2", "10.244.2.7", peers=["10.244.1.4", "10.244.2.8"], age=259_200, **settings),
         a_ring_pod("web-3", "10.244.2.8", peers=["10.244.1.4", "10.244.2.7"], age=65, **settings),
-        a_ring_pod("web-4", age=3, running=False, ring_key="managed", config_map="web"),
+        a_ring_pod("web-4", age=3, running=False, ring="web", ring_key="managed", config_map="web"),
     ]
-    secrets: Secrets = {("shop", "habitat-ring-default-key"): True}
+    secrets: Secrets = {("shop", "habitat-ring-web-key"): True}
     state = to_text(RingHealth(3, {"web.default": "web-1"}))
-    ring_service = with_ring_state(service.desired_service(Ring("shop", "default")), state)
+    ring_service = with_ring_state(service.desired_service(Ring("shop", "web")), state)
     report = checked_report(members, [ring_service], secrets, Scope("shop"))
     [ring] = report.rings
     ring = replace(ring, pods=tuple(replace(pod, release="1.4.0") for pod in ring.pods))

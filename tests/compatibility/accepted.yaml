@@ -8,4 +8,6 @@ facts:
   - difference: "code RefusedAfterUpgrade: exists"
     upgrade-note: Only its `doctor` lists the workloads that need a change.
 behavior: []
-manifests: []
+manifests:
+  - difference: "new core/elasticsearch/6.7.0 --topology=leader*: is refused"
+    upgrade-note: give a leader group of Elasticsearch `--ready-command`

@@ -140,7 +140,7 @@ def warnings_about_two_more_pods(source: str) -> list[str]:
         advice = "also add or remove these members with the service's own tools"
         return [f"replicas changes from {size} to {size + 2}: {advice}"]
     if "new core/rabbitmq" in source:
-        return ["core/rabbitmq forms no cluster that lasts in these pods: create one with new --clustered"]
+        return ["ClusterPlanFails"]
     return []
 
 

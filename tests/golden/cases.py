@@ -23,9 +23,6 @@ from webhook.cli.main import PROGRAM, cli
 GOLDEN = Path(__file__).parent
 EXAMPLES = GOLDEN.parents[1] / "deploy" / "examples"
 EXAMPLE = "example-"
-WITH_HAZARDS = ("discovery-external", "every-flag")
-"""These cases record the injection of workloads that run already."""
-
 SHARED_RINGS = "shared.infra,shared.habitat-infra"
 """The shared rings in every case. deploy/examples/shared-ring.yaml uses the second one."""
 VERSION = "0.1.0"
@@ -59,7 +56,6 @@ class Case:
 
     def _printed(self, *more: str) -> str:
         command = ["inject", "-f", "-", "--shared-rings", SHARED_RINGS, *more]
-        command += ["--ignore=GossipWithoutKey", "--ignore=LeaderCanLoseData"] * (self.name in WITH_HAZARDS)
         result = CliRunner().invoke(cli, command, input=self.source.read_text(), prog_name=PROGRAM)
         assert result.exit_code in (0, 1), result.output
         return result.stdout

@@ -78,12 +78,16 @@ def test_old_replica_set_replaces_its_pods_while_a_rollout_is_stalled(start: Sta
     assert sorted(pod.stored.template for pod in cluster.workload.pods) == ["1", "1", "1", "2"]
 
 
-@pytest.mark.parametrize(("keyed", "remaining"), [(False, {OTHER_RING}), (True, {RING, OTHER_RING})])
+NAMED_RING = Ring(RING.namespace, "named")
+
+
+@pytest.mark.parametrize(("keyed", "remaining"), [(False, {OTHER_RING}), (True, {NAMED_RING, OTHER_RING})])
 def test_service_of_a_ring_that_was_left_stays_only_with_a_key(start: Start, keyed: bool, remaining: set[Ring]) -> None:
     cluster = start(keyed=keyed, elects_leader=False, probes_replication=False, placement=("n0",))
-    cluster.workload.edit(ring=OTHER_RING)
-    cluster.run(cluster.active.settings.ring_linger + 30)
-    assert cluster.server.services.keys() == remaining
+    for ring in (NAMED_RING, OTHER_RING):
+        cluster.workload.edit(ring=ring)
+        cluster.run(cluster.active.settings.ring_linger + 30)
+    assert cluster.server.services.keys() == {RING, *remaining}, "the namespace keeps the ring default"
 
 
 @pytest.mark.parametrize("stateful_set", [False, True])

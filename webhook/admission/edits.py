@@ -148,7 +148,8 @@ def _check_volume(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
         before, after = _var_location(edit.old, old), _var_location(edit.new, new)
         if var_folder(old.service) in paths and before and before != after:
             advice = "copy the data, or undo the edit" if after else "if it has data, run new with --keep-var"
-            yield {"setting": "the mount of var", "advice": edit.advice(advice)}
+            has_data = bool(edit.old.protection and edit.old.protection.plan.data_in_var)
+            yield {"setting": "the mount of var", "advice": edit.advice(advice), "is_sure": has_data}
         return
     changes = {
         PREFIX + "data-claim": old.options.data_claim != new.options.data_claim,
@@ -157,7 +158,10 @@ def _check_volume(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
         "ordinals.start": first_ordinal(edit.old) != first_ordinal(edit.new),
     }
     setting = next((name for name, has_changed in changes.items() if has_changed), "the data folder's mount")
-    yield {"setting": setting, "advice": edit.advice("copy the data, or undo the edit")}
+    before, after = data_location(edit.old), data_location(edit.new)
+    # Another path on the same volume repairs a service that could not write to the old one.
+    is_same_volume = before and after and (before.kind, before.source) == (after.kind, after.source)
+    yield {"setting": setting, "advice": edit.advice("copy the data, or undo the edit"), "is_sure": not is_same_volume}
 
 
 def _var_location(reviewed: ReviewedWorkload, spec: SupervisorSpec) -> DataLocation | None:
@@ -192,7 +196,7 @@ def _sure_unless_stopped(detect: Detector) -> Detector:
 
     def check(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
         is_stopped = 0 in (reviewed.replicas, reviewed.before and reviewed.before.replicas)
-        return (values | {"is_sure": not is_stopped} for values in detect(reviewed))
+        return (values | {"is_sure": False} if is_stopped else values for values in detect(reviewed))
 
     return check
 

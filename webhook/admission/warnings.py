@@ -247,7 +247,11 @@ def _check_replication(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
     if protection.readiness is ReadinessSource.NOTHING:
         yield {"advice": "add a readiness probe that checks replication"}
     elif not protection.is_known_to_replicate:
-        yield {"advice": "let readiness check replication, and set habitat.sh/checks-replication"}
+        # A running group may always keep its own command, or return to a template that does not declare it.
+        versions = (replication, reviewed.before and _replication(reviewed.before))
+        keeps_command = all(each is ReplicationCheck.CHECKED for each in versions)
+        advice = "let readiness check replication, and set habitat.sh/checks-replication"
+        yield {"advice": advice, "is_sure": not keeps_command}
 
 
 def _check_plan(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:

@@ -5,11 +5,12 @@ from collections.abc import Collection
 from webhook.admission.warnings import ReviewedWorkload
 from webhook.admission.workloads import judge_workload
 from webhook.common.findings.file_warnings import FileWarning
-from webhook.common.findings.hazards import HazardText
 from webhook.common.findings.warning import WarningText
 from webhook.common.objects.raw import mapping
 from webhook.diagnosis.related_objects import RelatedObjects
 from webhook.inject.annotations.problems import Problem
+
+REFUSED_IF_NEW = "The webhook refuses the workload, unless it runs like this already."
 
 
 def warnings_at_apply(
@@ -18,7 +19,7 @@ def warnings_at_apply(
     """Return what `kubectl apply` would warn about a new workload or pod, and then what `status` would report.
 
     The exit status of a command depends only on the problems that it has `reported` itself. Any other reason to refuse
-    the workload becomes a warning. A hazard that refuses it is a HazardText.
+    the workload becomes a warning.
     """
     findings = related.findings(reviewed) if related else ()
     of_status = (
@@ -38,9 +39,9 @@ def _admission_warnings(reviewed: ReviewedWorkload, reported: Collection[Problem
         if problem not in reported
     )
     is_new = not mapping(reviewed.workload.value, "metadata").get("uid")  # Only objects from a cluster have one.
-    cures: dict[str, str] = {hazard: hazard.with_cure for hazard in judgment.hazards if is_new}
-    return (*refusals, *(cures.get(text) or _as_warning(text) for text in judgment.warnings))
-
-
-def _as_warning(text: str) -> str:
-    return WarningText.of(text.kind, text) if isinstance(text, HazardText) else text
+    hazards = judgment.hazards if is_new else ()
+    # A file does not show whether its workload runs already, so a hazard fails only `--strict`.
+    refusing: dict[str, str] = {
+        each: WarningText.of(each.kind, f"{each.with_cure} {REFUSED_IF_NEW}") for each in hazards
+    }
+    return (*refusals, *(refusing.get(text, text) for text in judgment.warnings))

@@ -130,7 +130,7 @@ class RelatedObjects:
     @cached_property
     def _leader_groups(self) -> Mapping[Hashable, list[str]]:
         """The names of the workloads in each leader group."""
-        groups = defaultdict(list)
+        groups: dict[Hashable, list[str]] = defaultdict(list)
         for pod in self._pods:
             if pod.has_leader_topology and pod.ring and not pod.name:
                 groups[pod.identity].append(pod.uid)

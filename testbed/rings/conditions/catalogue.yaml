@@ -4,7 +4,7 @@
 webhook/rings/binds:
   tests: [tests/rings/binds/conditions, tests/rings/binds/test_repeater.py]
   redundant:
-    "deliverer.Deliverer.plan: always ring_is_old or any((s.service and s.service.binds for s in supervisors))": >-
+    "deliverer.Deliverer.plan: always ring_is_old or wanted or any((s.service and s.service.binds for s in supervisors))": >-
       It saves keeping the views of a young ring without binds. Such a ring gets the same messages either way.
     "deliverer.Deliverer.plan: and s.service.binds": It saves the same.
     "deliverer.Deliverer.plan: and s.service": It only narrows the type, because each of these Supervisors has a service.

@@ -73,7 +73,8 @@ def _first_copy(run: Run, remove: Removal) -> None:
 
 def _passive(run: Run, remove: Removal) -> None:
     workload = run.new(SCHEDULER, "--topology=leader", f"--ready-command={_PROBE}")
-    workload.apply()
+    del workload.annotations["habitat.sh/checks-replication"]
+    workload.mark_restored().apply()
     address = workload.address("-leader")
     for _ in range(run.options.tries):
         leader, result = _ready_leader(workload), Result(run.scenario.name)

@@ -20,6 +20,6 @@ def test_command_line_gives_the_recorded_result(case: Case, request: pytest.Fixt
 @pytest.mark.parametrize("case", all_cases(), ids=lambda c: c.name)
 def test_output_gets_no_other_warning_when_it_is_applied_again_scaled_or_given_another_image(case: Case) -> None:
     """The operator's objects have no readiness command, and bring their own key. Those risks are real."""
-    inherited = ("topology leader: rollouts can lose all data", "own ring key", "license")
+    inherited = ("LeaderCanLoseData", "topology leader: rollouts can lose all data", "own ring key", "license")
     manifests = as_text([dict(item.value) for item in case.written()])
     assert [text for text in warnings_at_apply(manifests) if not any(risk in text for risk in inherited)] == []

@@ -102,9 +102,8 @@ def test_manifest_of_a_leader_group(builder: FakeBuilder) -> None:
 def test_leader_group_without_data_is_told_what_to_do_if_it_has_some(builder: FakeBuilder) -> None:
     result = run_new(builder, "acme/web", "--topology", "leader", "--storage", "none")
     for text in (result.stdout, result.stderr):
-        assert "can lose all data" in text
-        assert 'habitat.sh/checks-replication: "true"' in text
-        assert 'habitat.sh/stateless: "true"' in text
+        assert "If it has data, add --ready-command" in text
+    assert 'habitat.sh/stateless: "true"' in result.stdout
 
 
 @pytest.mark.parametrize("topology", ["standalone", "leader"])

@@ -89,7 +89,7 @@ def test_edit_stays_only_while_it_fits_the_command(new, api):
         False,
     )
     assert "minAvailable" not in new(*WEB, *OWN_GROUP, "--replicas=3").text
-    assert new(*WEB).documents[1]["spec"]["selector"] == {"app": "web", "track": "green"}
+    assert new(*WEB, "--replicas=0").documents[1]["spec"]["selector"] == {"app": "web", "track": "green"}
 
 
 def test_minimum_that_kubectl_would_leave_in_the_budget_of_a_smaller_group_is_named(new, api):

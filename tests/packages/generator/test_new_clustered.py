@@ -3,6 +3,7 @@
 import json
 import subprocess
 import tomllib
+from unittest import mock
 
 import pytest
 
@@ -31,6 +32,11 @@ def new(api, depot):
         return Printed(run(*line, *(["--image=registry.example.com"] if has_image else []), *options, NO_PROXY="*"))
 
     return new
+
+
+def as_earlier_release():
+    """Let `new` print a manifest that it would refuse today."""
+    return mock.patch("webhook.packages.generator.generate.check_manifest")
 
 
 def variables(printed):
@@ -122,7 +128,8 @@ def test_var_is_kept_only_where_that_erases_nothing(package, template, new, api)
         return keeps_var(printed), "--keep-var" in printed.notes
 
     assert outcome() == (True, False)
-    new(package, "--storage=1Gi", "--no-keep-var", template=template).apply(api)
+    with as_earlier_release():
+        new(package, "--storage=1Gi", "--no-keep-var", template=template).apply(api)
     assert outcome() == (False, True)
     assert "which is empty at first" in new(package, "--storage=1Gi", "--keep-var", template=template).apply(api).notes
     assert outcome() == (True, False)
@@ -191,7 +198,8 @@ def test_claims_without_their_stateful_set_keep_var_and_get_no_guessed_size(new,
     [("", {"persistentVolumeClaim": {"claimName": "a"}}, 0), ("/var", {"emptyDir": {}}, 2)],
 )
 def test_keep_var_hides_no_volume_of_the_user(folder, source, exit_code, new, api):
-    running = new("core/dex", "--storage=1Gi", "--no-keep-var").apply(api)
+    with as_earlier_release():
+        running = new("core/dex", "--storage=1Gi", "--no-keep-var").apply(api)
     running.spec["volumes"] = [{"name": "own", **source}]
     running.container["volumeMounts"] = [{"name": "own", "mountPath": f"/hab/svc/dex{folder}"}]
     printed = new("core/dex", "--storage=1Gi", "--keep-var")

@@ -5,7 +5,7 @@ import re
 import pytest
 
 from testbed.processes.command_line import inject, parse_yaml_stream
-from tests.packages.generator.test_new_clustered import api, new
+from tests.packages.generator.test_new_clustered import api, as_earlier_release, new
 from tests.packages.generator.test_new_existing import UNSEEN, secret
 from webhook.common.plans.catalog import PLANS
 
@@ -130,12 +130,9 @@ def test_public_password_that_cannot_be_generated_is_refused_until_it_is_set(new
         (("core/etcd", LEADER), {}, "Use --clustered"),
     ],
 )
-def test_new_workload_that_would_lose_data_is_refused_but_a_running_one_gets_its_release(
-    line, options, way, new, api, monkeypatch
-):
+def test_new_workload_that_would_lose_data_is_refused_but_a_running_one_gets_its_release(line, options, way, new, api):
     assert way in refusal(new(*line, **options))
-    with monkeypatch.context() as earlier_release:
-        earlier_release.setattr("webhook.packages.generator.generate.check_manifest", lambda *_: None)
+    with as_earlier_release():
         new(*line, "--storage=1Gi", **options).apply(api)
     assert new(*line, "--storage=1Gi", "--image=registry.example.com/next:2", **options).exit_code == 0
 
@@ -159,7 +156,9 @@ def test_pod_with_the_only_copy_is_not_replaced(change, new, api):
 
 
 def test_pod_whose_data_is_beside_its_volume_is_not_replaced(new, api):
-    new("core/rabbitmq", "--no-keep-var").apply(api)
+    assert "DataInVar" in refusal(new("core/rabbitmq", "--no-keep-var"))
+    with as_earlier_release():
+        new("core/rabbitmq", "--no-keep-var").apply(api)
     assert "add --keep-var" in refusal(new("core/rabbitmq", "--config=a = 1"))
     assert new("core/rabbitmq", "--keep-var").exit_code == 0
     running = new("acme/ledger", NONE).apply(api)
@@ -223,7 +222,8 @@ def test_running_workload_keeps_its_group(new, api):
     line = ("core/redis", LEADER, "--name=billing")
     new(*line).without("habitat.sh/group").apply(api)
     assert "habitat.sh/group" not in new(*line).annotations
-    new(*line, "--group=other").apply(api)
+    assert "EditSplitsGroup" in refusal(new(*line, "--group=other"))
+    new(*line, "--group=other", "--replicas=0").apply(api)
     assert new(*line).annotations["habitat.sh/group"] == "other"
 
 
@@ -353,3 +353,21 @@ def test_known_password_of_a_running_workload_gets_the_note_whatever_its_name(ne
     new(*line).without("habitat.sh/gateway-auth").apply(api)
     api["namespaces/shop"]["metadata"]["annotations"] = {"default.habitat.sh/gateway-auth": "none"}
     assert "a default opens" in new(*line).notes
+
+
+def test_statement_about_the_data_ends_with_its_flag(new, api):
+    def statements(*flags):
+        annotations = new("acme/ledger", LEADER, NONE, *flags, template="").apply(api).annotations
+        return [name for name in ("stateless", "checks-replication") if f"habitat.sh/{name}" in annotations]
+
+    assert statements() == statements() == ["stateless"]
+    assert statements("--ready-command=a") == statements("--ready-command=a") == ["checks-replication"]
+    assert "Add --ready-command" in refusal(new("acme/ledger", LEADER, template=""))
+
+
+def test_running_group_needs_no_rollout_for_a_statement(new, api):
+    line = ("acme/ledger", LEADER, "--ready-command=a")
+    new(*line).without("habitat.sh/checks-replication").apply(api)
+    assert "habitat.sh/checks-replication" not in new(*line).annotations
+    assert "habitat.sh/checks-replication" in new(*line, "--storage=20Gi").annotations, "it is created again"
+    assert "Add --ready-command" in refusal(new(*line[:2]))

@@ -59,3 +59,7 @@ class SharedPolicy(LoadedPolicy):
         if self.error or current is None or current.generation != policy.generation:
             self._shared.write((policy.document, policy.generation, policy.warnings))
             self._catch_up()
+
+    def _refuse(self, reason: str) -> None:
+        self._catch_up()  # Otherwise, that would clear the error later.
+        super()._refuse(reason)

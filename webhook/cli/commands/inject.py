@@ -32,8 +32,7 @@ Examples:
 \b
 Exit status:
   0  success
-  1  an object cannot be injected, is not safe to apply, or has warnings and --strict is given;
-     nothing was written
+  1  an object cannot be injected, or has warnings and --strict is given; nothing was written
   2  invalid usage or unreadable input; nothing was written
 """
 

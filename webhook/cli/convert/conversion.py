@@ -11,7 +11,6 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
-from webhook.admission.workloads import hazards_of
 from webhook.cli.convert.fields import FieldOutcome, ReportRow
 from webhook.cli.convert.parser import ParsedHabitat, parse_habitat
 from webhook.common.commands import command
@@ -24,7 +23,6 @@ from webhook.inject.annotations.kinds import GROUP_BIND
 from webhook.inject.annotations.shape import type_problem, type_problems
 from webhook.inject.engine import inject
 from webhook.inject.reasons import Reason
-from webhook.inject.workloads import KubeObject
 
 NAME_LABEL = "habitat-name"
 """The operator's selector. The operator finds its pods by another label, habitat=true, which is omitted."""
@@ -111,8 +109,6 @@ class _Converter:
                 self.parsed.report(path, text)
         if not self.parsed.problems:
             self._check_injection(template, namespace, stateful=claim is not None)
-        if not self.parsed.problems:
-            self._report_hazards(objects[-1], namespace)
         problems = tuple(map(str, self.parsed.problems))
         rows = tuple(self.parsed.rows.values())
         return Conversion(() if problems else tuple(objects), rows, problems, tuple(self.warnings))
@@ -339,13 +335,6 @@ class _Converter:
             self.warnings.append(
                 f"the pods will not be injected: {reason.code}: {reason.sentence} {reason.advice}".rstrip()
             )
-
-    def _report_hazards(self, workload: Object, namespace: str) -> None:
-        """Say what the author has to decide before the webhook admits the workload."""
-        converted = KubeObject(workload, (), workload["apiVersion"], workload["kind"])
-        for hazard in hazards_of(converted, None, InjectionContext(namespace=namespace)):
-            text = f"the webhook refuses the {converted.kind} until you decide: {hazard.with_cure}"
-            self.parsed.report(hazard.kind.code, text, FieldOutcome.BY_HAND)
 
     def _required(self, path: str, what: str) -> str:
         text: str = self.values.get(path, "")

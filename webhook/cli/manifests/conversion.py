@@ -9,8 +9,9 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
+from webhook.admission.workloads import hazards_of
 from webhook.cli.convert import Conversion, convert
-from webhook.cli.convert.fields import FieldOutcome
+from webhook.cli.convert.fields import FieldOutcome, ReportRow
 from webhook.cli.manifests.pipeline import DocumentResult
 from webhook.cli.output.report import ReportEntry, Status, not_an_object_entry
 from webhook.common.findings.file_warnings import Skip
@@ -18,6 +19,7 @@ from webhook.common.findings.links import DOCS_URL
 from webhook.common.manifests.documents import Document
 from webhook.common.objects.raw import mapping, sequence
 from webhook.common.text import pluralize
+from webhook.inject.annotations.context import InjectionContext
 from webhook.inject.workloads import KubeObject, Path, iter_objects
 
 _NEXT_STEPS = (
@@ -96,12 +98,21 @@ def _conversion_entry(habitat: KubeObject, conversion: Conversion) -> ReportEntr
     if conversion.problems:
         headline = f"cannot be converted, {pluralize(len(conversion.problems), 'problem')}:"
         return ReportEntry(habitat.label, Status.INVALID, headline, conversion.warnings, conversion.problems)
-    counts = Counter(row.outcome for row in conversion.rows)
+    rows = (*conversion.rows, *_decisions(conversion.workload))
+    counts = Counter(row.outcome for row in rows)
     totals = ", ".join(f"{counts[outcome]} {outcome.value}" for outcome in FieldOutcome)
     workload = conversion.workload
     headline = f"converted to {workload['kind']}/{workload['metadata']['name']}; fields: {totals}"
-    details = tuple((row.outcome.value, f"{row.path}: {row.text}") for row in conversion.rows)
+    details = tuple((row.outcome.value, f"{row.path}: {row.text}") for row in rows)
     return ReportEntry(habitat.label, Status.CHANGED, headline, conversion.warnings, note=_NEXT_STEPS, details=details)
+
+
+def _decisions(workload: Mapping[str, Any]) -> Iterator[ReportRow]:
+    """Say what the author has to decide before the webhook admits a workload."""
+    converted = KubeObject(workload, (), workload["apiVersion"], workload["kind"])
+    for hazard in hazards_of(converted, None, InjectionContext(converted.namespace or "default")):
+        text = f"the webhook refuses the {converted.kind} until you decide: {hazard.with_cure}"
+        yield ReportRow(hazard.kind.code, FieldOutcome.BY_HAND, text)
 
 
 def _unconverted_entry(kube_object: KubeObject, document: Document) -> ReportEntry:

@@ -6,7 +6,6 @@ from dataclasses import replace
 from webhook.cli.output.report import ReportEntry, Status
 from webhook.common.findings.apply_warnings import ApplyWarning
 from webhook.common.findings.file_warnings import FileWarning
-from webhook.common.findings.hazards import HazardText
 from webhook.common.findings.pod_causes import Cause
 from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.findings.ring_codes import RingCode
@@ -40,15 +39,15 @@ def parse_codes(words: Iterable[str]) -> frozenset[str]:
 
 
 def judge_warnings(entry: ReportEntry, ignored: Collection[str], *, strict: bool) -> ReportEntry:
-    """Return an entry without the ignored warnings. A hazard makes it invalid, and with `strict`, so do the others."""
+    """Return an entry without the ignored warnings. With `strict`, the others make it invalid."""
     warnings = tuple(warning for warning in entry.warnings if code_of(warning) not in ignored)
-    hazards = tuple(warning for warning in warnings if isinstance(warning, HazardText))
-    failures = tuple(warning for warning in warnings if code_of(warning) not in _HARMLESS) if strict else hazards
-    if not failures or entry.status is Status.INVALID:
+    failures = tuple(warning for warning in warnings if code_of(warning) not in _HARMLESS)
+    if not (strict and failures) or entry.status is Status.INVALID:
         return entry if warnings == entry.warnings else replace(entry, warnings=warnings)
-    headline = f"fails --strict, {pluralize(len(failures), 'warning')}:"
-    if hazards:
-        flags = " ".join(dict.fromkeys(f"--ignore {code_of(hazard)}" for hazard in hazards))
-        headline = f"is not safe to apply (if it runs like this already, add {flags}):"
-    others = tuple(warning for warning in warnings if warning not in failures)
-    return replace(entry, status=Status.INVALID, headline=headline, problems=failures, warnings=others)
+    return replace(
+        entry,
+        status=Status.INVALID,
+        headline=f"fails --strict, {pluralize(len(failures), 'warning')}:",
+        problems=failures,
+        warnings=tuple(warning for warning in warnings if code_of(warning) in _HARMLESS),
+    )

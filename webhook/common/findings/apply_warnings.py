@@ -203,7 +203,7 @@ class ApplyWarning(WarningKind, Enum):
     )
     LEADER_PLAN_FAILS = (
         "LeaderPlanFails",
-        "topology leader: {package} does not survive a change of leader: habitat-webhook status says why",
+        "topology leader: {package} does not survive a change of leader",
         (
             "The hooks of this public plan [are known to fail](leader-packages.md#what-is-known-about-replication) "
             "in a leader group."

@@ -41,4 +41,4 @@ class HazardText(WarningText):
 
     @property
     def with_cure(self) -> WarningText:
-        return HazardText.of(self.kind, f"{self}. {CURES[self.kind]}")
+        return WarningText.of(self.kind, f"{self}. {CURES[self.kind]}")

@@ -127,7 +127,7 @@ class ClusterSnapshot:
             self.context_without_policy,
             policy=policy,
             keyless_rings=keyless.read(lists) or frozenset(),
-            implicit_rings=implicit_rings.read(lists),
+            implicit_rings=implicit_rings.read(lists) or {},
         )
 
     @cached_property

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 from webhook.common.commands import command
 from webhook.common.findings.links import DOCS_URL, MOVE_TO_VOLUME
+from webhook.common.names.keys import STATELESS
 from webhook.common.plans.members import MEMBERS_VARIABLE
 from webhook.common.plans.model import UNKNOWN_PLAN
 from webhook.common.text import escape_controls
@@ -24,11 +25,18 @@ _DATA_LOSS_WARNING = (
 )
 """The warning for a leader group that has no readiness command."""
 
+_STATELESS_WARNING = (
+    "With --storage none, this group counts as stateless, so a pod without data can become its leader.",
+    "If it has data, add --ready-command with a command that succeeds only when the pod has caught up.",
+)
+
 
 def data_warning(description: Description, workload: WorkloadOptions) -> tuple[str, ...]:
     """Return the sentences that say how a leader group can lose its data, or ()."""
     if workload.defect and workload.database:
         return (f"{description.package} does not work as a leader group: {workload.defect}.", workload.database.remedy)
+    if STATELESS in workload.plan_annotations:
+        return _STATELESS_WARNING
     return _DATA_LOSS_WARNING if workload.risks_data else ()
 
 

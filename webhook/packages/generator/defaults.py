@@ -210,13 +210,20 @@ def _env_settings(description: Description, workload: WorkloadOptions, running: 
 
 def _statements(flags: WorkloadOptions, running: StoredWorkload) -> dict[str, str]:
     """Return what the flags say about the data of a leader group. A group that runs with them needs no rollout."""
-    name = CHECKS_REPLICATION if flags.ready_command else STATELESS
-    is_stated = flags.ready_command or (flags.declines_storage and not flags.keeps_data and not flags.has_own_probe)
-    is_same_kind = running.is_leader_group and (running.kind == "StatefulSet") == flags.has_claims
-    runs_without = is_same_kind and running.ready_command == flags.ready_command
-    is_wanted = not runs_without or running.option(name.removeprefix(PREFIX))
-    contradicts = not flags.ready_command and running.option("checks-replication")
-    return {name: "true"} if flags.leader and is_stated and is_wanted and not contradicts else {}
+    if not flags.leader:
+        return {}
+    if not flags.ready_command:
+        has_no_data = flags.declines_storage and not flags.keeps_data and not flags.has_own_probe
+        is_open = not running.is_leader_group or running.option("stateless")
+        return {STATELESS: "true"} if has_no_data and is_open else {}
+    is_recognized = flags.plan.replication_field and flags.plan.replication_field in flags.ready_command
+    runs_like_this = running.is_leader_group and (running.storage, running.ready_command) == (
+        flags.storage,
+        flags.ready_command,
+    )
+    is_passive = running.option("stateless") == "true" and running.ready_command
+    is_needed = not (is_recognized or runs_like_this or is_passive)
+    return {CHECKS_REPLICATION: "true"} if is_needed or running.option("checks-replication") else {}
 
 
 def _has_own_probe(running: StoredWorkload) -> bool:

@@ -66,7 +66,7 @@ def check_manifest(
 ) -> None:
     """Raise CommandError for the first loss. `document` is the printed workload."""
     running = existing.workload
-    hazards = _hazards(document, existing)
+    hazards = _hazards(document, workload, existing)
     problems = (
         *filter(None, (_in_terms_of_flags(hazard, description, workload, running) for hazard in hazards)),
         *_split_problems(description, workload, running),
@@ -78,12 +78,13 @@ def check_manifest(
         raise CommandError(problems[0])
 
 
-def _hazards(document: Mapping[str, Any], existing: Existing) -> Sequence[HazardText]:
+def _hazards(document: Mapping[str, Any], workload: WorkloadOptions, existing: Existing) -> Sequence[HazardText]:
     """Return the hazards that the manifest introduces. Claims that are left need the hooks that they had."""
     running = existing.workload
     printed, before = (KubeObject(raw, (), "apps/v1", document["kind"]) for raw in (document, running.raw))
     context = InjectionContext(existing.namespace or "default", implicit_rings=ONLY_DEFAULT_RING)
-    hazards = hazards_of(printed, before if running.kind == printed.kind else None, context)
+    is_update = running.kind == printed.kind and running.storage in ("", workload.storage)  # A size cannot change.
+    hazards = hazards_of(printed, before if is_update else None, context)
     return [each for each in hazards if not (existing.has_only_claims and each.kind is ApplyWarning.LEADER_PLAN_FAILS)]
 
 
@@ -98,7 +99,7 @@ def _in_terms_of_flags(
         else:
             cure = "Remove --package-hooks"
         return f"{package} does not work as a leader group: {workload.defect}. {cure.removesuffix('.')}"
-    if hazard.kind is ApplyWarning.LEADER_CAN_LOSE_DATA and workload.risks_data and not cluster:
+    if hazard.kind is ApplyWarning.LEADER_CAN_LOSE_DATA and workload.risks_data and not (cluster and cluster.defect):
         way = "" if workload.keeps_data else ". If the group keeps no data, add --storage none instead"
         return (
             "a rollout or a drain could lose all data of this group, because a new pod would be Ready before it has "

@@ -127,6 +127,12 @@ def _command_fields(
     yield from (path for path in (_option("package"), _option("data-volume")) if path in printed)
     if workload.plan.self_fencing and running.option(FENCED_AFTER) == str(DEFAULT_SECONDS):
         yield _option(FENCED_AFTER)
+    # What an earlier line has said about the data must not outlast its flags.
+    if is_printed_probe(mapping(running.container, "readinessProbe")) and not workload.ready_command:
+        yield _option("checks-replication")
+    was_without_data = running.is_leader_group and not (running.storage or running.ready_command)
+    if was_without_data and (not workload.leader or workload.ready_command or workload.has_claims):
+        yield _option("stateless")
     if has_withdrawn_timeout(running):
         yield _option(UNHEALTHY_AFTER)
     if workload.secret_settings:

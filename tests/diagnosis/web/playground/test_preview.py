@@ -175,9 +175,17 @@ def test_annotation_that_caused_a_line_is_found(show: Show) -> None:
     [
         ("bind: db:service/db", "name: HABITAT_POD_UID", "habitat.sh/bind"),
         ("files-secret: files", "name: habitat-image-files", "Copy of the image's files"),
-        ("data-claim: data", "fsGroup: 42", "Group of the volumes"),
-        ("topology: leader, leader-fenced-after: '30'", "leader-fenced-after: ", "habitat.sh/leader-fenced-after"),
-        ("topology: leader, data-claim: data, wait-for-ring: 'false'", "name: HAB_LAUNCH_BINARY", "Restarts of"),
+        ("data-claim: data, stateless: 'true'", "fsGroup: 42", "Group of the volumes"),
+        (
+            "topology: leader, stateless: 'true', leader-fenced-after: '30'",
+            "leader-fenced-after: ",
+            "habitat.sh/leader-fenced-after",
+        ),
+        (
+            "topology: leader, checks-replication: 'true', wait-for-ring: 'false'",
+            "name: HAB_LAUNCH_BINARY",
+            "Restarts of",
+        ),
     ],
 )
 def test_line_has_its_own_cause(show: Show, annotations: str, line: str, title: str) -> None:
