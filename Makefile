@@ -121,7 +121,7 @@ soak: venv ## an hour of hostile pods against `serve` in 256 MiB (root; SOAK='--
 bench-rings: venv ## the controller at 100 to 5,000 pods, 10 new ones a second (20 minutes; BENCH=--help)
 	@$(BIN)/python -m bench.rings $(BENCH)
 
-bench-heal: venv ## how fast rings heal, beside the same without gossip, and what that costs (25 minutes; BENCH=--help)
+bench-heal: venv ## how fast rings heal, beside the same without gossip, and what that costs (an hour; BENCH=--help)
 	@$(BIN)/python -m bench.heal $(BENCH)
 
 bench-images: venv ## time, size and memory of an image of 1 GB of packages, beside buildah (10 minutes; BENCH=--help)

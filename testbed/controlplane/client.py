@@ -260,12 +260,14 @@ class Cluster:
         return wait_for(what, attempt, seconds=seconds)
 
     @contextlib.contextmanager
-    def namespace(self, *, labels: Mapping[str, str] | None = None) -> Iterator[str]:
+    def namespace(
+        self, *, labels: Mapping[str, str] | None = None, annotations: Mapping[str, str] | None = None
+    ) -> Iterator[str]:
         """Yield a new namespace that is ready for pods. Its cleanup starts at the end of the block."""
         manifest = {
             "apiVersion": "v1",
             "kind": "Namespace",
-            "metadata": {"generateName": "test-", "labels": dict(labels or {})},
+            "metadata": {"generateName": "test-", "labels": dict(labels or {}), "annotations": dict(annotations or {})},
         }
         created = self.administer("POST", "/api/v1/namespaces", manifest)
         name = created["metadata"]["name"]

@@ -26,6 +26,7 @@ from testbed.installation.rights import (
 from testbed.installation.webhook_config import registration
 from testbed.processes.controller import ControllerProcess, controller
 from testbed.processes.server import WebhookServer
+from webhook.common.names.keys import DEFAULT_PREFIX
 from webhook.common.names.rings import Ring
 from webhook.rings.core.peers import MAX_PEERS, PEERS_PER_POD
 
@@ -65,9 +66,10 @@ class Installation:
             yield process
 
     @contextlib.contextmanager
-    def namespace(self) -> Iterator[str]:
-        """Create a namespace in which pods are injected, and delete it afterwards."""
-        with self.cluster.namespace(labels=ENABLED) as name:
+    def namespace(self, **defaults: str) -> Iterator[str]:
+        """Create a namespace in which pods are injected, and delete it afterwards. Keywords are its defaults."""
+        annotations = {DEFAULT_PREFIX + name: value for name, value in defaults.items()}
+        with self.cluster.namespace(labels=ENABLED, annotations=annotations) as name:
             yield name
 
     def wait[T](self, description: str, attempt: Callable[[], T | None], *, seconds: float = 60) -> T:

@@ -34,8 +34,8 @@ def rings(programs: dict[str, Path], tmp_path_factory: pytest.TempPathFactory) -
 
 @pytest.fixture
 def namespace(rings: Installation) -> Iterator[str]:
-    """Create a namespace in which pods are injected, and delete it after the test."""
-    with rings.namespace() as name:
+    """Create a namespace whose pods share a ring, and delete it after the test."""
+    with rings.namespace(ring="default") as name:
         yield name
 
 

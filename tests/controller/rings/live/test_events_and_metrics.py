@@ -31,7 +31,7 @@ def ring_controller(rings: Installation) -> Iterator[ControllerProcess]:
 @pytest.fixture(scope="module")
 def ring(rings: Installation, ring_controller: ControllerProcess) -> Iterator[str]:
     """Yield the namespace of a ring that was created and then repaired. Its names occur in no metric's name or help."""
-    with rings.namespace() as namespace:
+    with rings.namespace(ring="default") as namespace:
         config_map = ("create", "configmap", "partitur", "--from-literal=user.toml=a=1", f"--namespace={namespace}")
         rings.cluster.kubectl(*config_map)
         rings.deploy(

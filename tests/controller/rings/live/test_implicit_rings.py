@@ -11,6 +11,12 @@ FLAGS = ("--ring-linger=0.02",)
 pytestmark = pytest.mark.usefixtures("leader")
 
 
+@pytest.fixture
+def namespace(rings: Installation):
+    with rings.namespace() as name:
+        yield name
+
+
 def secrets(rings, namespace):
     items = admin_request(rings, "GET", f"/api/v1/namespaces/{namespace}/secrets")["items"]
     return {each["metadata"]["name"].removeprefix("habitat-ring-"): set(each["data"]) for each in items}

@@ -76,7 +76,7 @@ def test_peer_list_that_is_overwritten_is_repaired(rings: Installation, namespac
 
 def test_ring_grows_loses_many_pods_and_ends_with_its_namespace(rings: Installation, leader: Leader) -> None:
     """`make bench-rings` goes up to 5,000 pods."""
-    with rings.namespace() as namespace:
+    with rings.namespace(ring="default") as namespace:
         rings.deploy(namespace, "goes", 10)
         rings.deploy(namespace, "stays", 20)
         rings.wait_for_ring(namespace, 30)

@@ -114,13 +114,13 @@ def is_refused(rings: Installation, namespace: str, resource: str, body: Object)
 def test_status_quotes_each_refusal_until_the_obstacle_is_gone(rings: Installation) -> None:
     """The cases run at the same time, each in its own namespace, because they mostly wait."""
     with contextlib.ExitStack() as stack:
-        cases = {stack.enter_context(rings.namespace()): case for case in CASES}
+        cases = {stack.enter_context(rings.namespace(ring="default")): case for case in CASES}
         for namespace, (by, refused, _) in cases.items():
             if by == "quota":
                 exhaust_quota(rings, namespace, refused)
             else:
                 set_label(rings, namespace, refused)
-        last = stack.enter_context(rings.namespace())
+        last = stack.enter_context(rings.namespace(ring="default"))
         set_label(rings, last, "key")
         rings.wait("the policy", partial(is_refused, rings, last, "secrets", {"metadata": {"name": "a-key"}}))
         for namespace, (_, _, kind) in cases.items():
@@ -144,7 +144,7 @@ def test_status_quotes_each_refusal_until_the_obstacle_is_gone(rings: Installati
 def test_pods_stay_refused_while_kubernetes_retries_them_under_new_names(rings: Installation) -> None:
     """Each name makes a new Event. A Job is retried after 1, 2, 4, and 8 s, and a DaemonSet sooner."""
     with contextlib.ExitStack() as stack:
-        kinds = {stack.enter_context(rings.namespace()): kind for kind in ("Job", "DaemonSet")}
+        kinds = {stack.enter_context(rings.namespace(ring="default")): kind for kind in ("Job", "DaemonSet")}
         for namespace, kind in kinds.items():
             exhaust_quota(rings, namespace, "pods")
             create_workload(rings, namespace, kind)
