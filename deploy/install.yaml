@@ -295,6 +295,11 @@ metadata:
     app.kubernetes.io/name: habitat-webhook
     app.kubernetes.io/version: 0.13.0-dev
 rules:
+  # To know the namespaces whose workloads keep sharing the ring default. Watches metadata only.
+  - apiGroups: [""]
+    resources: [services]
+    resourceNames: [habitat-ring-default]
+    verbs: [list, watch]
   # The rollout guard reads the pods of a StatefulSet by name, which also shows their literal variables.
   - apiGroups: [""]
     resources: [pods]
@@ -311,11 +316,6 @@ rules:
   - apiGroups: [""]
     resources: [namespaces]
     verbs: [get, list, watch]
-  # To know the namespaces whose workloads keep sharing the ring default. Watches metadata only.
-  - apiGroups: [""]
-    resources: [services]
-    resourceNames: [habitat-ring-default]
-    verbs: [list, watch]
 
 ---
 # Source: habitat-webhook/templates/rbac.yaml
@@ -650,7 +650,7 @@ metadata:
     app.kubernetes.io/name: habitat-webhook
     app.kubernetes.io/version: 0.13.0-dev
   annotations:
-    chart.habitat.sh/permissions: '{"habitat-webhook":{"cluster":[{"apiGroups":[""],"resources":["namespaces"],"verbs":["get","list","watch"]},{"apiGroups":[""],"resourceNames":["habitat-ring-default"],"resources":["services"],"verbs":["list","watch"]}],"own":[{"apiGroups":[""],"resourceNames":["habitat-webhook-keyless-rings"],"resources":["configmaps"],"verbs":["list","watch"]}],"teams":[{"apiGroups":[""],"resources":["pods"],"verbs":["get"]},{"apiGroups":["apps"],"resources":["statefulsets"],"verbs":["get"]},{"apiGroups":["events.k8s.io"],"resources":["events"],"verbs":["create","patch"]}]}}'
+    chart.habitat.sh/permissions: '{"habitat-webhook":{"cluster":[{"apiGroups":[""],"resources":["namespaces"],"verbs":["get","list","watch"]}],"own":[{"apiGroups":[""],"resourceNames":["habitat-webhook-keyless-rings"],"resources":["configmaps"],"verbs":["list","watch"]}],"teams":[{"apiGroups":[""],"resourceNames":["habitat-ring-default"],"resources":["services"],"verbs":["list","watch"]},{"apiGroups":[""],"resources":["pods"],"verbs":["get"]},{"apiGroups":["apps"],"resources":["statefulsets"],"verbs":["get"]},{"apiGroups":["events.k8s.io"],"resources":["events"],"verbs":["create","patch"]}]}}'
 spec:
   replicas: 2
   selector:
@@ -1412,8 +1412,8 @@ spec:
         variables.labels['app.kubernetes.io/managed-by'] == 'habitat-webhook'
     - name: copies
       expression: >-
-        variables.managed && request.name == 'habitat-ring-key-copies' &&
-        (request.operation == 'DELETE' || object.type == 'Opaque')
+        variables.managed && (request.operation == 'DELETE' ? oldObject.metadata.name == 'habitat-ring-key-copies' :
+        object.metadata.name == 'habitat-ring-key-copies' && object.type == 'Opaque')
     # A name with a dot belongs to a shared ring.
     - name: removable
       expression: >-

@@ -4,7 +4,7 @@ from typing import Any
 
 ANNOTATIONS = {"habitat.sh/service": "web", "habitat.sh/license": "accept-no-persist"}
 LABELS = {
-    "habitat.sh/ring": "default",
+    "habitat.sh/ring": "web",
     "habitat.sh/service": "web",
     "habitat.sh/group": "default",
     "habitat.sh/topology": "standalone",

@@ -259,7 +259,7 @@ def test_serve_may_only_read_what_it_needs_and_write_events(name: str, objects: 
     pods = {"apiGroups": [""], "resources": ["pods"], "verbs": ["get"]}
     stateful_sets = {"apiGroups": ["apps"], "resources": ["statefulsets"], "verbs": ["get"]}
     default_rings = keyless | {"resources": ["services"], "resourceNames": ["habitat-ring-default"]}
-    expected = [pods, stateful_sets, write, watch, default_rings, keyless]
+    expected = [default_rings, pods, stateful_sets, write, watch, keyless]
     assert permissions_of_serve(objects) == ([] if name == "minimal" else expected)
     assert (f"--keyless-rings={KEYLESS}" in container(objects, SERVE)["args"]) == (name != "minimal")
     assert "data" not in named(objects, "ConfigMap", KEYLESS), "an upgrade would reset the list"

@@ -44,7 +44,7 @@ def test_certificates_are_created_and_renewed_in_their_own_namespace(confined: C
     assert confined.request("POST", confined.secrets, body) == CREATED
     stored = confined.read(path)
     assert confined.request("PUT", path, stored | {"data": stored["data"] | {"more": PEM}}) == PASSED
-    assert confined.refused("DELETE", path).endswith("neither change nor delete one; this is DELETE")
+    assert confined.refused("DELETE", path).endswith("and change none; this is DELETE")
 
 
 TOKEN = secret("habitat-webhook-ca", "kubernetes.io/service-account-token")
@@ -66,7 +66,7 @@ def test_certificates_are_created_in_no_other_namespace(confined: Confined, name
     assert KEYS_ONLY in confined.refused("POST", f"{namespace_path}/secrets", body)
     path = f"{namespace_path}/secrets/{body['metadata']['name']}"
     confined.create(f"{namespace_path}/secrets", body)
-    assert confined.refused("PUT", path, confined.read(path)).endswith("neither change nor delete one; this is UPDATE")
+    assert confined.refused("PUT", path, confined.read(path)).endswith("and change none; this is UPDATE")
 
 
 def test_foreign_certificate_is_neither_overwritten_nor_adopted(confined: Confined, body: Body) -> None:
@@ -78,7 +78,7 @@ def test_foreign_certificate_is_neither_overwritten_nor_adopted(confined: Confin
         message = confined.refused(
             "PUT", f"{confined.secrets}/{name}", stored | {"metadata": stored["metadata"] | {"labels": labels}}
         )
-        assert message.endswith("neither change nor delete one; this is UPDATE")
+        assert message.endswith("and change none; this is UPDATE")
 
 
 @pytest.fixture

@@ -169,7 +169,8 @@ def test_disruption_budget_can_be_changed(role: str, budget: dict[str, Any], exp
 
 
 KEPT = {"habitat-webhook-ca", "habitat-webhook-tls", "habitat-webhook-ring-keys", "habitat-webhook-controller"}
-"""Secrets and a Lease that the controller creates."""
+KEPT |= {"habitat-ring-key-copies", "habitat-ring-default"}
+"""Secrets, a Service, and a Lease that the controller creates."""
 
 _IN_ARGUMENTS = re.compile(r"--(?:service|keyless-rings|policy-config-map)=(.*)")
 

@@ -40,12 +40,16 @@ def test_limited_installation_is_called_for_no_other_namespace() -> None:
 
 def test_core_reads_only_pods_and_services_of_a_team() -> None:
     rendered = template(f"--values={DEPLOY}/examples/values/core.yaml", f"--set=watchNamespaces={{{TEAM}}}")
-    granted = {(rule.account, *rule.resources): rule.verbs for rule in rules(rendered) if rule.namespace == TEAM}
+    granted = {}
+    for rule in (rule for rule in rules(rendered) if rule.namespace == TEAM):
+        key = (rule.account == "controller", *rule.resources)
+        granted[key] = granted.get(key, ()) + rule.verbs
     assert granted == {
-        ("controller", "pods"): ("list", "watch", "patch"),
-        ("controller", "services"): ("list", "watch", "create", "update", "delete"),
-        ("controller", "secrets"): ("create",),
-        ("controller", "events"): ("create", "patch"),
+        (True, "pods"): ("list", "watch", "patch"),
+        (True, "services"): ("list", "watch", "create", "update", "delete"),
+        (True, "secrets"): ("create", "delete"),
+        (False, "services"): ("list", "watch"),
+        (True, "events"): ("create", "patch"),
     }
     for role in (SERVE, CONTROLLER):
         flags = set(container(parse(rendered), role)["args"])

@@ -3,10 +3,11 @@
 The webhook reads them itself, so that it decides correctly with a controller of any version, or without one.
 """
 
+from collections.abc import Collection
 from typing import Any
 
 from webhook.common.kube.client import Client
-from webhook.common.kube.informer import Informer
+from webhook.common.kube.scope import ScopedInformer, collection_paths
 from webhook.common.names.rings import DEFAULT_RING, Ring
 from webhook.common.objects import implicit_rings
 from webhook.common.runtime.log import Log
@@ -15,12 +16,12 @@ _SERVICE = Ring("", DEFAULT_RING).service
 
 
 class DefaultRings:
-    """A cache that stays in force while the API server is unreachable."""
+    """A cache that stays in force while the API server is unreachable. Without `namespaces`, it has all of them."""
 
-    def __init__(self, client: Client, log: Log) -> None:
-        self._informer = Informer(
+    def __init__(self, client: Client, namespaces: Collection[str], log: Log) -> None:
+        self._informer = ScopedInformer[frozenset[str]](
             client,
-            "/api/v1/services",
+            collection_paths("/api/v1", "services", namespaces),
             _implicit_ring,
             lambda _old, _new: None,
             name="default rings",
@@ -32,12 +33,14 @@ class DefaultRings:
 
     def implicit_in(self, namespace: str) -> frozenset[str] | None:
         """Return the name `default` if that ring is implicit in a namespace, or None if that is not known yet."""
-        return self._informer.store.get(f"{namespace}/{_SERVICE}", frozenset()) if self._informer.synced else None
+        is_known = not (self._informer.lacks("") or self._informer.lacks(namespace))
+        return self._informer.store.get(f"{namespace}/{_SERVICE}", frozenset()) if is_known else None
 
     def not_ready_reason(self) -> str | None:
         if self._informer.synced:
             return None
-        advice = "; upgrade the installation, which grants the permission" if self._informer.is_forbidden else ""
+        is_forbidden = any(each.is_forbidden for each in self._informer.informers.values())
+        advice = "; upgrade the installation, which grants the permission" if is_forbidden else ""
         return f"the Services {_SERVICE} have not been read from the API server yet{advice}"
 
 

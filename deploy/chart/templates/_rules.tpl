@@ -147,6 +147,11 @@ stolen token could read all.
 
 {{- /* The permissions of `serve`. serve.namespaces=none removes all of them. */}}
 {{- define "habitat-webhook.serveRules" }}
+# To know the namespaces whose workloads keep sharing the ring default. Watches metadata only.
+- apiGroups: [""]
+  resources: [services]
+  resourceNames: [habitat-ring-default]
+  verbs: [list, watch]
 {{- if eq (include "habitat-webhook.guardsRollouts" .) "true" }}
 # The rollout guard reads the pods of a StatefulSet by name, which also shows their literal variables.
 - apiGroups: [""]
@@ -167,11 +172,6 @@ stolen token could read all.
 - apiGroups: [""]
   resources: [namespaces]
   verbs: [get, list, watch]
-# To know the namespaces whose workloads keep sharing the ring default. Watches metadata only.
-- apiGroups: [""]
-  resources: [services]
-  resourceNames: [habitat-ring-default]
-  verbs: [list, watch]
 {{- end }}
 
 {{- define "habitat-webhook.serveOwnRules" }}

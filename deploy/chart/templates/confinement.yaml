@@ -324,8 +324,8 @@ spec:
         variables.labels['app.kubernetes.io/managed-by'] == 'habitat-webhook'
     - name: copies
       expression: >-
-        variables.managed && request.name == 'habitat-ring-key-copies' &&
-        (request.operation == 'DELETE' || object.type == 'Opaque')
+        variables.managed && (request.operation == 'DELETE' ? oldObject.metadata.name == 'habitat-ring-key-copies' :
+        object.metadata.name == 'habitat-ring-key-copies' && object.type == 'Opaque')
     # A name with a dot belongs to a shared ring.
     - name: removable
       expression: >-

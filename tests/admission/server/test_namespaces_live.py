@@ -190,7 +190,7 @@ def test_new_server_waits_for_the_list_of_rings_without_a_key_and_keeps_it(env: 
     with env.second_server("upgraded") as server:
         reason = "[-] keyless rings: the controller has not listed the rings without a key in the ConfigMap"
         env.cluster.wait("nothing else to be missing", lambda: server.get("/readyz")[1].startswith(reason))
-        list_keyless(env.cluster, f"default.{namespace}")
+        list_keyless(env.cluster, f"redis.{namespace}")
         server.wait_ready()
         assert not gets_ring_key(server, namespace)
         assert lookup_count(server) == 0, "it begins with all namespaces"

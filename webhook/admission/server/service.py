@@ -216,7 +216,7 @@ class WebhookService:
         return rings
 
     def _create_default_rings(self, client: Client) -> DefaultRings:
-        rings = DefaultRings(client, self.log)
+        rings = DefaultRings(client, self.settings.engine_settings().watch_namespaces, self.log)
         self._readiness["default rings"] = rings.not_ready_reason
         return rings
 

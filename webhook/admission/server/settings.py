@@ -65,7 +65,7 @@ class ServeSettings:
         "Rings that pods in other namespaces may join, as a comma-separated list of name.namespace. To admit only some "
         "namespaces, write name.namespace:guest for each of them.",
     )
-    watch_namespaces: str = setting("", "The controller's setting of this name, for warnings about workloads.")
+    watch_namespaces: str = setting("", "The controller's setting of this name. Services are read only there.")
     gossip: str = setting(
         "managed", "The controller's setting of this name, for warnings.", choices=("managed", "none")
     )

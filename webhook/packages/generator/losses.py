@@ -81,6 +81,8 @@ def check_manifest(
 def _hazards(document: Mapping[str, Any], workload: WorkloadOptions, existing: Existing) -> Sequence[HazardText]:
     """Return the hazards that the manifest introduces. Claims that are left need the hooks that they had."""
     running = existing.workload
+    if running and not running.kind:
+        return ()  # Only its pods are left, which have to get their StatefulSet back.
     printed, before = (KubeObject(raw, (), "apps/v1", document["kind"]) for raw in (document, running.raw))
     context = InjectionContext(existing.namespace or "default", implicit_rings=ONLY_DEFAULT_RING)
     is_update = running.kind == printed.kind and running.storage in ("", workload.storage)  # A size cannot change.

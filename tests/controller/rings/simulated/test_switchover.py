@@ -50,4 +50,4 @@ def test_switchover_reports_a_refusal_and_then_moves_the_leader(
         series = [line for line in metrics.splitlines() if group in line and not line.endswith(" 0.0")]
         assert any(f'leader="{target}"' in line for line in series)
         [changes] = [line for line in series if "group_leader_changes_total" in line]
-        assert changes.endswith('reason="Switchover",ring="default"} 1.0')
+        assert changes.endswith('reason="Switchover",ring="redis"} 1.0')
