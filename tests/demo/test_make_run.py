@@ -231,7 +231,7 @@ def test_apply_puts_the_policy_in_force_and_is_narrated(run: Run) -> None:
     assert (refused["accepted"], refused["succeeded"]) == (False, False)
     assert "no-redis" in refused["output"]
     accepted = apply(run, STANDALONE)
-    assert (accepted["accepted"], accepted["succeeded"], accepted["ring"]) == (True, True, "habitat-demo/default")
+    assert (accepted["accepted"], accepted["succeeded"], accepted["ring"]) == (True, True, "habitat-demo/redis")
     assert "deployment.apps/redis created" in [line["text"] for line in accepted["lines"]]
 
 
@@ -242,7 +242,10 @@ def test_pods_wait_for_a_bind_and_for_a_secret(run: Run) -> None:
         )
 
     manifest = "---\n".join(
-        (variant("bound", "habitat.sh/bind: db:db.default"), variant("secret", "habitat.sh/config-secret: absent"))
+        (
+            variant("bound", "habitat.sh/bind: db:db.default\n        habitat.sh/ring: db"),
+            variant("secret", "habitat.sh/config-secret: absent"),
+        )
     )
     assert not apply(run, manifest)["succeeded"]
     expected = {"db.default", "Secret absent"}
