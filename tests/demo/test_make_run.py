@@ -243,12 +243,12 @@ def test_pods_wait_for_a_bind_and_for_a_secret(run: Run) -> None:
 
     manifest = "---\n".join(
         (
-            variant("bound", "habitat.sh/bind: db:db.default\n        habitat.sh/ring: db"),
+            variant("bound", "habitat.sh/bind: db:other.default\n        habitat.sh/ring: other"),
             variant("secret", "habitat.sh/config-secret: absent"),
         )
     )
     assert not apply(run, manifest)["succeeded"]
-    expected = {"db.default", "Secret absent"}
+    expected = {"other.default", "Secret absent"}
     run.follow(lambda parts: {pod["waits_for"] for pod in parts["pods"] if pod["phase"] == "waiting"} == expected)
     run.follow(lambda parts: "WaitsForBind" in [error["code"] for error in parts["status"]["errors"]])
     run.assert_works("kubectl create secret generic absent --from-literal=user.toml=a=1")
